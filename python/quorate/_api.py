@@ -285,9 +285,11 @@ class Step:
             send[1] != self.me if send[0] == "send" else self.group.n > 1 or self.me > 0
             for send in sends
         )
+        is_after_output = any(effect[0] == "output" for effect in self.effects)
 
         file, line = caller() or ("", 0)
-        method, operand = f"now {os.path.basename(file)}", line << 1 | is_after_send
+        method = f"now {os.path.basename(file)}"
+        operand = line << 2 | is_after_output << 1 | is_after_send
         if len(self.draws) >= len(self.choices):
             return reading_of(suspend(self, (method, operand, 0)) << 1 | 1)
         return reading_of(self.draw(method, operand, 0))

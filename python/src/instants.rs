@@ -38,11 +38,16 @@ pub(crate) fn suspends(method: &str) -> bool {
     method == BEFORE || method.starts_with(NOW)
 }
 
-/// Returns the place at which a draw reads the clock, if it does. Its operand is the line, above a
-/// bit that says whether a message has been sent.
+/// Returns the place at which a draw reads the clock, if it does. Its operand is the line, above
+/// two bits that say whether an output has been made, and whether a message has been sent.
 pub(crate) fn reading_of(method: &str, operand: u64) -> Option<ClockReading> {
     let file = leak(method.strip_prefix(NOW)?);
-    Some(ClockReading { file, line: (operand >> 1) as u32, is_after_send: operand & 1 == 1 })
+    Some(ClockReading {
+        file,
+        line: (operand >> 2) as u32,
+        is_after_send: operand & 1 != 0,
+        is_after_output: operand & 2 != 0,
+    })
 }
 
 /// Returns a new reading as the result of a draw: its variable above a 1, or its ticks above a 0.

@@ -531,3 +531,84 @@ def test_an_instant_may_be_printed_and_logged():
             assert self.now()
 
     assert check(Talking, drift=0, pause=0).outcome == "proved"
+
+
+class Register:
+    value = 0
+
+    def read(self):
+        return self.value
+
+    def write(self, value):
+        self.value = value
+
+
+class Owner(q.Service):
+    """Grants one lease for reads, and writes once that has expired."""
+
+    def grant(self):
+        self.set_timer("expiry", ms=100)
+        return 0
+
+    def on_timer(self, name):
+        self.invoke("write", 1)
+        self.respond()
+
+
+class Reader(q.Protocol, n=1, f=0):
+    owner, links, sequential = q.role(Owner), "reliable", Register
+
+    async def on_input(self):
+        until = self.now() + 100
+        value = await self.owner.grant()
+        await self.read(value, until)
+
+    async def read(self, value, until):
+        self.invoke("read")
+        if self.now() < until:
+            self.respond(value)
+        else:
+            self.fail()
+
+
+def test_a_reading_never_precedes_the_invocation_before_it():
+    """The invocation was moved to the end of its step, behind a pause, and refuted this read."""
+
+    class Split(Reader):
+        async def read(self, value, until):
+            self.invoke("read")
+            await q.sleep(1)
+            if self.now() < until:
+                self.respond(value)
+            else:
+                self.fail()
+
+    class Early(Reader):
+        async def read(self, value, until):
+            if self.now() < until:
+                self.invoke("read")
+                self.respond(value)
+
+    with pytest.raises(q.QuestionError, match="in a later step"):
+        check(Reader, drift=0, pause=20)
+    assert check(Split, drift=0, pause="any").proved
+    assert check(Early, drift=0, pause=20).violated == ["linearizability"]
+
+
+def test_liveness_that_no_run_has_judged_is_not_clean():
+    """Every random run was cut off, and the verdict was no-violation."""
+
+    class Never(q.Protocol, n=1, f=0):
+        is_done = False
+
+        def start(self):
+            self.on_timer("poll")
+
+        def on_timer(self, name):
+            self.polled = self.now()
+            self.set_timer("poll", ms=10)
+
+        def eventually_always_done(self):
+            return self.is_done
+
+    assert check(Never, drift=0, pause=0).outcome in ("inconclusive", "violated")

@@ -75,6 +75,8 @@ class Node:
     def holds(self, key, until=None):
         """Says that the node holds a key, until `time.time()` returns `until`, or until `describe`
         no longer says so."""
+        if len(str(key).split()) != 1:
+            raise ValueError(f"a key is one word, and {key!r} is not")
         end = "" if until is None else f" {max(0, math.floor(until * 1e6 + 1e-3)) / 1000:.3f}"
         self.say(f"holds {key}{end}")
 

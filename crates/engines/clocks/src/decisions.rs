@@ -73,6 +73,8 @@ pub(crate) struct Branch {
     /// The value of each slot, from slot 1 on.
     pub(crate) slots: Vec<Stamp>,
     pub(crate) readings: Vec<Variable>,
+    /// How many of those, from the first on, may lie before the end of the step.
+    pub(crate) past_readings: usize,
     /// The answers to comparisons. The first stamp is at most the second, or below it if the flag
     /// is set.
     pub(crate) guards: Vec<(Stamp, Stamp, bool)>,
@@ -90,7 +92,18 @@ impl Branch {
         idle: Option<Variable>,
     ) -> Self {
         let (slots, readings, guards, choices, results) = Default::default();
-        Self { zone, process, cause, idle, slots, readings, guards, choices, results }
+        Self {
+            zone,
+            process,
+            cause,
+            idle,
+            slots,
+            readings,
+            past_readings: 0,
+            guards,
+            choices,
+            results,
+        }
     }
 
     /// Returns the value of an instant whose variable is a slot.
@@ -137,9 +150,14 @@ impl Branch {
         let (line, _) = time.lines.borrow_mut().insert_full((reading.file, reading.line));
         let site = Site::Reading(self.process, line as u32);
         let may_pause = time.model.pause != TimeBound::ZERO && !matches!(self.cause, Cause::Now);
-        if may_pause && reading.is_after_send {
-            time.reading_after_send.set(Some(time.place(site)));
+        if may_pause && (reading.is_after_send || reading.is_after_output) {
+            time.reading_after_effect.set(Some(time.place(site)));
         }
+
+        // The monitors see an output at the end of its step. A reading before that end would seem
+        // to precede the output, so that a read could be older than its own invocation.
+        let may_pause = may_pause && !reading.is_after_output;
+        self.past_readings += usize::from(may_pause);
 
         let variable = if may_pause { self.zone.add_past(time, site) } else { self.zone.add(site) };
         let previous = self.readings.last().copied();

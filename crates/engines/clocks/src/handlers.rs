@@ -213,6 +213,8 @@ struct Environment<'r> {
     deadlines: Vec<Stamp>,
     /// Whether an earlier handler of this step has sent a message to another process.
     has_sent: bool,
+    /// Whether one has made an output.
+    has_output: bool,
 }
 
 impl Environment<'_> {
@@ -233,6 +235,7 @@ impl Randomness for Environment<'_> {
 
     fn read_clock(&mut self, mut reading: ClockReading) -> Option<Instant> {
         reading.is_after_send |= self.has_sent;
+        reading.is_after_output |= self.has_output;
         Some(self.recorder.borrow_mut().read_clock(reading))
     }
 
@@ -322,13 +325,19 @@ impl Code<'_> {
         };
 
         let time = Rc::clone(&self.time);
-        let mut environment =
-            Environment { recorder, time: &time, deadlines: Vec::new(), has_sent: false };
+        let mut environment = Environment {
+            recorder,
+            time: &time,
+            deadlines: Vec::new(),
+            has_sent: false,
+            has_output: false,
+        };
         let annotations = Annotations::new(false).with_mutation(self.instance.mutation);
         let mut is_printed = false;
         while let Some(next) = event {
             is_printed |= self.handle(&mut running, next, &mut environment, &annotations);
             environment.has_sent = running.sends.iter().any(|(to, _)| *to != who);
+            environment.has_output = !running.observed.outputs.is_empty();
             event = running.own_messages.pop_front().map(|own| HandlerEvent::Message(who, own));
         }
 

@@ -239,9 +239,8 @@ impl Constraints {
         points: &mut Vec<Point>,
     ) -> StepPoints {
         let (branch, who) = (&step.branch, step.branch.process);
-        let may_pause = system.time.model.pause != TimeBound::ZERO && before.has_booted();
-        let earlier_readings = if may_pause { branch.readings.len() } else { 0 };
-        let mut readings = Vec::from_iter((0..earlier_readings).map(|_| self.add_point(Some(who))));
+        let mut readings =
+            Vec::from_iter((0..branch.past_readings).map(|_| self.add_point(Some(who))));
         let end = self.add_point((!matches!(step.event, Event::Lose(..))).then_some(who));
         readings.resize(branch.readings.len(), end);
         let begin = readings.first().copied().unwrap_or(end);

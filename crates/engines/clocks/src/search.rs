@@ -294,8 +294,8 @@ impl Search<'_> {
             return None;
         }
         Some(match (unconfirmed, has_skipped) {
-            (0, false) => match time.reading_after_send.get() {
-                Some(place) => Ending::Refused(Refusal::ReadingAfterSend(place)),
+            (0, false) => match time.reading_after_effect.get() {
+                Some(place) => Ending::Refused(Refusal::ReadingAfterEffect(place)),
                 None => Ending::Proved,
             },
             (0, true) => Ending::TooManyInstants,

@@ -33,8 +33,8 @@ pub enum Refusal {
     TwoClocks(Place, Place),
     /// More and more time is added to one reading.
     MovingInstant(Place),
-    /// A handler reads the clock after it has sent a message, and may pause in between.
-    ReadingAfterSend(Place),
+    /// A handler reads the clock after a message or an output, and may pause in between.
+    ReadingAfterEffect(Place),
     /// One step of this process reads the clock or makes choices without end.
     EndlessStep(Process),
     /// Code of the protocol prints or encodes an instant.

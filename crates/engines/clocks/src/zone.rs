@@ -53,9 +53,9 @@ pub(crate) struct Time {
     /// The file and the line of each [`Site::Reading`].
     pub(crate) lines: RefCell<IndexSet<(&'static str, u32)>>,
     pub(crate) refusal: Cell<Option<Refusal>>,
-    /// A place where a step reads the clock after sending. The runs that pause between the two are
-    /// missing, so there is no proof, but a counterexample is still one.
-    pub(crate) reading_after_send: Cell<Option<Place>>,
+    /// A place where a step reads the clock after a message or an output. The runs that pause
+    /// between the two are missing, so there is no proof, but a counterexample is still one.
+    pub(crate) reading_after_effect: Cell<Option<Place>>,
 }
 
 #[derive(Clone)]
@@ -97,7 +97,7 @@ impl Time {
             has_learned: Cell::new(false),
             lines: RefCell::default(),
             refusal: Cell::new(None),
-            reading_after_send: Cell::new(None),
+            reading_after_effect: Cell::new(None),
         }
     }
 

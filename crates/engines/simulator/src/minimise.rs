@@ -257,10 +257,13 @@ impl<'a> CounterexampleMinimiser<'a> {
             if self.budget_spent() {
                 return;
             }
+            // With clocks, a message takes more than no time.
+            let least = u64::from(best.model.clocks.is_some());
+            let shorter = |ticks| rounded(ticks, delay).max(least);
             let plain = match best.message_outcomes[&id] {
-                MessageOutcome::Arrives(ticks) => MessageOutcome::Arrives(rounded(ticks, delay)),
+                MessageOutcome::Arrives(ticks) => MessageOutcome::Arrives(shorter(ticks)),
                 MessageOutcome::Duplicated(ticks, again) => {
-                    MessageOutcome::Duplicated(rounded(ticks, delay), rounded(again, delay))
+                    MessageOutcome::Duplicated(shorter(ticks), shorter(again))
                 }
                 other => other,
             };

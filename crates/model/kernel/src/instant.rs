@@ -66,6 +66,8 @@ pub struct ClockReading {
     pub line: u32,
     /// Whether the handler has sent a message to another process before this reading.
     pub is_after_send: bool,
+    /// Whether it has made an output before this reading.
+    pub is_after_output: bool,
 }
 
 /// Answers whether one symbolic instant is earlier than another, which has another variable.

@@ -13,7 +13,13 @@ impl<P: Protocol> Context<'_, P> {
     pub fn now(&mut self) -> Instant {
         let caller = Location::caller();
         let is_after_send = self.effects.sends.iter().any(|(to, _)| *to != self.me);
-        self.read_clock(ClockReading { file: caller.file(), line: caller.line(), is_after_send })
+        let is_after_output = !self.effects.outputs.is_empty();
+        self.read_clock(ClockReading {
+            file: caller.file(),
+            line: caller.line(),
+            is_after_send,
+            is_after_output,
+        })
     }
 
     /// Does what [`Context::now`] does, for an interpreter, which knows the place itself.

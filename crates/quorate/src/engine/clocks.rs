@@ -209,10 +209,10 @@ impl NetworkRunner<'_> {
                 add the period to a new reading instead",
                 describe(place)
             ),
-            Refusal::ReadingAfterSend(place) => refuse!(
-                "a step sends a message and then looks at {}. Its messages leave when the step \
-                ends, so a pause between the two would be missed: read the clock before sending, \
-                or in a later step",
+            Refusal::ReadingAfterEffect(place) => refuse!(
+                "a step makes an output or sends a message and then looks at {}. Those take \
+                effect when the step ends, so a proof would miss a pause in between: read the \
+                clock in a later step, as after a timer of 0 ms",
                 describe(place)
             ),
             Refusal::EndlessStep(process) => refuse!(

@@ -211,6 +211,8 @@ impl NetworkRunner<'_> {
                 Some((plan, index)) => {
                     evidence.findings.push(self.violation(&plan, index, Source::Random));
                 }
+                // Without a stop, a check that fills its budget would go on with a dead adapter.
+                None if searched.is_abandoned => evidence.stopped = Some(Stop::TIME),
                 None => evidence.stopped = stopped.get(),
             }
             return evidence;

@@ -43,6 +43,8 @@ const SPAN_MAX: u64 = 3_600_000_000;
 /// The result of a search.
 #[derive(Default)]
 pub(super) struct Searched {
+    /// Whether the adapter has failed, or has not answered before the budget was spent.
+    pub(super) is_abandoned: bool,
     pub(super) runs: u64,
     /// The work, in steps that are new to the adapter.
     pub(super) steps: u64,
@@ -74,6 +76,7 @@ impl NetworkRunner<'_> {
                 searched.steps += session.take_new_steps();
                 searched.steps += 1 + checked.outcome.events / KNOWN_EVENTS_PER_STEP;
                 if session.check().is_err() || session.is_overdue() {
+                    searched.is_abandoned = true;
                     return searched;
                 }
                 if checked.outcome.truncated {

@@ -336,10 +336,16 @@ impl NetworkRunner<'_> {
             let is_pending = required.class.is_liveness()
                 && self.network.scripted.end_time.is_some()
                 && tally.unsettled > 0;
+            // With clocks, no other engine looks at liveness, so some run must have judged it.
+            let is_unjudged = required.class.is_liveness()
+                && experiment.clocks().is_some()
+                && tally.unsettled == tally.runs;
             let finding = if is_incomplete || tally.runs == 0 {
                 Finding::Open(OpenReason::Stopped)
             } else if is_pending {
                 Finding::Open(OpenReason::Pending)
+            } else if is_unjudged {
+                Finding::Open(OpenReason::Truncated)
             } else if untested >> index & 1 == 1 {
                 Finding::Vacuous
             } else {

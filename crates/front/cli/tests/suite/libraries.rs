@@ -252,3 +252,11 @@ fn what_random_runs_with_clocks_cannot_honour_is_refused() {
         assert_rejected(&ask(&format!("check {options}"), "small_log none"), 2, options);
     }
 }
+
+/// The search gave up without saying so, and the check then filled its budget for ever.
+#[test]
+#[ignore = "needs python3"]
+fn an_adapter_with_a_clock_that_fails_ends_a_check_with_a_budget() {
+    let output = ask("check --budget 60s", "timed_lease broken");
+    assert!(output.code == 3 && output.err.contains("noon"), "{output:#?}");
+}

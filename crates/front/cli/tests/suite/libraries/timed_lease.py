@@ -6,6 +6,7 @@ That is right up to a drift of 10 %, where 900 / 0.9 = 1100 / 1.1. The argument 
 - `timer`: a client lets go when a timer fires, so a pause of over 200 ms does harm.
 - `stamp`: the server sends the end as a time on its own clock, so a skew of over 200 ms does harm.
 - `tight`: a client trusts the whole lease, which is right without drift.
+- `broken`: the adapter writes a line that has no meaning.
 - `forgets`: a client that crashes loses its lock, and tells the server so when it is back.
 """
 
@@ -50,6 +51,8 @@ class Member(quorate_node.Node):
         return " ".join(map(str, message))
 
     def describe(self):
+        if VARIANT == "broken" and time.time() > 0:
+            self.say("timer late at noon")
         if self.me and self.until and VARIANT == "timer":
             self.timer_at("expiry", self.until)
             self.holds("job")
