@@ -78,6 +78,9 @@ pub(crate) struct Judgment {
 /// What the monitors see of one step, in this order.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 struct Observed {
+    /// The monitors are called after each first boot, even if it shows nothing. Otherwise they
+    /// might never judge the outputs of the earlier boots.
+    is_first_boot: bool,
     has_restarted: bool,
     input: Option<AnyData>,
     outputs: Vec<AnyOutput>,
@@ -302,6 +305,7 @@ impl Code<'_> {
 
         let mut event = match trigger {
             Trigger::FirstBoot | Trigger::Restart => {
+                running.observed.is_first_boot = trigger == Trigger::FirstBoot;
                 running.observed.has_restarted = trigger == Trigger::Restart;
                 Some(HandlerEvent::Boot)
             }
@@ -472,11 +476,13 @@ impl Code<'_> {
         let observed = self.observed.get(*observed, &mut slots);
 
         // Each step has a later logical time than the last. Counting all steps would make every
-        // state new, so a step counts only if the observations store its time.
+        // state new, so a step counts only if the observations store its time. The first
+        // boots have time 0, unless a pause has put one behind another step.
         let (mut observations, mut is_printed) =
             with_answers(recorder, || observed.added_to(&before, *who, last_time));
         let mut time = last_time;
-        if !AnyProblem::STANDARD {
+        let is_at_start = observed.is_first_boot && last_time == 0;
+        if !is_at_start {
             let (later, _) = with_answers(recorder, || observed.added_to(&before, *who, time + 1));
             if later != observations {
                 (observations, time) = (later, time + 1);

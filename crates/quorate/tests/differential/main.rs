@@ -86,7 +86,8 @@ fn generated_protocols_get_the_verdicts_of_the_reference() {
 fn with_any_pauses_the_search_with_clocks_gets_the_verdicts_of_the_reference() {
     let mut catalogue = quorate_built_in::catalogue().clone();
     let mut outcomes = Tally::new();
-    for seed in seeds(150, 4_000) {
+    // In 7359 only the first boots violate a requirement, and the last of them shows nothing.
+    for seed in seeds(150, 4_000).chain([7_359]) {
         let mut case = Case::draw(seed);
 
         // After GST, the reference has timeouts that no bound counts.
