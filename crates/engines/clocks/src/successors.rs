@@ -467,7 +467,8 @@ impl<'a> System<'a> {
     fn crash(&self, state: &mut State, who: Process) {
         state.crashes += u16::from(self.bounds.crashes.is_some());
         state.nodes[who.index()].timers.clear();
-        state.messages.retain(|message| (message.from, message.to) != (who, who));
+
+        // Even a message to itself may arrive after the restart, if it is in flight already.
         for message in &mut state.messages {
             let is_orphan = message.from == who && self.model.links != Links::Strong;
             message.may_be_lost |= self.needs_losses() && (is_orphan || message.to == who);

@@ -86,7 +86,7 @@ fn generated_protocols_get_the_verdicts_of_the_reference() {
 fn with_any_pauses_the_search_with_clocks_gets_the_verdicts_of_the_reference() {
     let mut catalogue = quorate_built_in::catalogue().clone();
     let mut outcomes = Tally::new();
-    // In 7359 only the first boots violate a requirement, and the last of them shows nothing.
+    // A crash once dropped a message to oneself that was in flight, so 7359 was falsely proved.
     for seed in seeds(150, 4_000).chain([7_359]) {
         let mut case = Case::draw(seed);
 
