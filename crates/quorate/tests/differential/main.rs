@@ -18,6 +18,7 @@ use quorate::prelude::*;
 use quorate::question::{KEYS, Keyword, Section};
 use quorate::{Catalogue, Method};
 use quorate_seeds::seeds;
+use quorate_trace::{StepRecord, Trace};
 
 use crate::case::{Case, Expected};
 
@@ -111,6 +112,11 @@ fn with_any_pauses_the_search_with_clocks_gets_the_verdicts_of_the_reference() {
                 continue;
             }
 
+            // In the reference all processes boot first, whereas here one may pause in its boot.
+            if verdict.trace().is_some_and(has_late_boot) {
+                continue;
+            }
+
             let agreement = quorate::contain(|| case.assert_agrees(&verdict));
             let command = case.question.command();
             assert!(agreement.is_ok(), "seed {seed}: {command}\n{agreement:?}\n{verdict}");
@@ -119,4 +125,18 @@ fn with_any_pauses_the_search_with_clocks_gets_the_verdicts_of_the_reference() {
     }
     println!("{outcomes:?}");
     assert!(outcomes["proved"] >= 3 && outcomes["violated"] >= 3, "{outcomes:?}");
+}
+
+/// Returns true if some other step of a scheduled run begins before all first boots have ended.
+fn has_late_boot(trace: &Trace) -> bool {
+    let schedule = trace.header.time.iter().flat_map(|time| &time.plan.schedule);
+    let mut booted = 0;
+    for (_, _, step) in schedule {
+        match step {
+            StepRecord::Boot | StepRecord::Pause(_) => {}
+            StepRecord::End { .. } => booted += 1,
+            _ => return booted < trace.header.n,
+        }
+    }
+    false
 }
