@@ -35,7 +35,7 @@ CHECKS = [
 
 
 def paxos_of_the_guide():
-    guide = (ROOT / "docs" / "python.md").read_text(encoding="utf-8")
+    guide = (ROOT / "docs/reference/python-classes.md").read_text(encoding="utf-8")
     source = re.search(r"^class Paxos\(.*?\n(?=\S)", guide, re.S | re.M)[0]
     return f"import quorate as q\n{source}"
 

@@ -29,7 +29,7 @@ def timed(work, times=3):
 def catalogue():
     """The classes are those of the guide and of the tests."""
     classes = {"__name__": "guide", "q": q}
-    guide = (HERE / "../docs/python.md").read_text(encoding="utf-8")
+    guide = (HERE / "../docs/reference/python-classes.md").read_text(encoding="utf-8")
     tests = (HERE / "../python/tests/test_protocols.py").read_text(encoding="utf-8")
     pattern = r"^class (?:PhaseKing|Paxos|Init|Echo|Ready|Bracha)\(.*?\n(?=\S)"
     exec("".join(re.findall(pattern, guide + tests, re.S | re.M)), classes)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Times the questions of docs/performance.md, prints its table, and draws its plot.
+"""Times the questions of docs/reference/performance.md, prints its table, and draws its plot.
 
     cargo build --release
     pip install matplotlib

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows "Several machines" and the runbooks of docs/operators.md on five simulated machines. Each
+# Follows "Several machines" and the runbooks of docs/how-to/operate-the-store.md on five simulated machines. Each
 # is a network namespace on one bridge, and sees only its own files. The commands come from the guide.
 #
 #   packaging/machines.sh [PROGRAM [HEADING...]]
@@ -7,7 +7,7 @@
 # Needs root, ip and etcdctl, and fails without them.
 set -euo pipefail
 program=$(realpath "${1:-target/debug/quorate-store}")
-guide=$(realpath "$(dirname "$0")/../docs/operators.md")
+guide=$(realpath "$(dirname "$0")/../docs/how-to/operate-the-store.md")
 for need in ip etcdctl; do
     command -v "$need" >/dev/null || { echo "error: there is no $need" >&2; exit 1; }
 done

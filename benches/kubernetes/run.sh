@@ -1,5 +1,5 @@
 #!/bin/sh
-# Runs Kubernetes' apiserver and controller manager on a Quorate group: see docs/kubernetes.md.
+# Runs Kubernetes' apiserver and controller manager on a Quorate group: see docs/how-to/kubernetes.md.
 #
 #   benches/kubernetes/run.sh [PROGRAM [TRAITOR]]
 #

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Records histories of SQLite and of PostgreSQL, and expects the verdicts of docs/databases.md.
+# Records histories of SQLite and of PostgreSQL, and expects the verdicts of docs/how-to/sql-databases.md.
 #
 #     examples/history/databases.sh PATH/TO/quorate-test
 set -euo pipefail

@@ -2,7 +2,7 @@
 
 The enumeration runs Python's own coroutines. A client is the list of its events, which is replayed
 from the start for each step. It has no reduction, and reads the rules of crashes and links from
-docs/model.md alone.
+docs/reference/fault-model.md alone.
 
 A *view* is what a predicate could see of a state: the attributes of the processes that are up, and
 the outputs so far.

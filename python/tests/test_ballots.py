@@ -10,7 +10,7 @@ from quorate._loading import load
 
 PAXOS = next(
     block[: block.index("\nRESTART")]
-    for block in python_blocks(ROOT / "docs" / "python.md")
+    for block in python_blocks(ROOT / "docs/reference/python-classes.md")
     if "class Paxos(" in block
 )
 SMALL = {"n": 2, "f": 1, "inputs": "0,1"}

@@ -47,7 +47,9 @@ SIZES = {
 
 def protocols():
     """Yields the source, the name of the class and the options of each right protocol."""
-    pages = [ROOT / "docs" / name for name in ("python.md", "problems.md")]
+    pages = [
+        ROOT / "docs/reference" / name for name in ("python-classes.md", "classic-algorithms.md")
+    ]
     blocks = [block for page in pages for block in python_blocks(page)]
     for name, options in GUIDES.items():
         block = next(it for it in blocks if f"class {name}(" in it)

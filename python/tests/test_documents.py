@@ -12,9 +12,9 @@ from conftest import ROOT, cases, python_blocks, quorate
 
 import quorate as q
 
-GUIDE = ROOT / "docs" / "python.md"
-BLOCKS = python_blocks(ROOT / "docs" / "problems.md")
-#: The examples of docs/problems.md, by the class that each checks first.
+GUIDE = ROOT / "docs/reference/python-classes.md"
+BLOCKS = python_blocks(ROOT / "docs/reference/classic-algorithms.md")
+#: The examples of docs/reference/classic-algorithms.md, by the class that each checks first.
 EXAMPLES = {re.findall(r"check.(\w+)", block)[0]: block for block in BLOCKS}
 assert len(EXAMPLES) == len(BLOCKS)
 
@@ -30,19 +30,31 @@ def test_the_programs_of_a_page_run(page):
 def test_a_short_example_is_proved_and_its_flaw_is_found_without_options(name):
     example = EXAMPLES[name]
     assert len(example.splitlines()) < 45 and re.search(r"check\(\w+\)\.violated", example)
-    exec(compile(example, "problems.md", "exec"), {"__name__": "page", "q": q})
+    exec(compile(example, "classic-algorithms.md", "exec"), {"__name__": "page", "q": q})
 
 
 def test_the_guide_to_designs_runs_and_prints_what_it_shows(tmp_path):
-    page = ROOT / "docs" / "designs.md"
+    page = ROOT / "docs/tutorials/check-a-design.md"
     (tmp_path / "counter.py").write_text(python_blocks(page)[0])
     [shown] = re.findall(
         r"^\$ quorate check counter.py\n(.*?)^```", page.read_text("utf-8"), re.S | re.M
     )
     printed = quorate("check", "counter.py", cwd=tmp_path).stdout
     assert all(part in printed for part in shown.split("...\n")), printed
+
+
+@pytest.mark.parametrize(
+    "page",
+    [
+        "tutorials/check-a-design.md",
+        "reference/python-roles.md",
+        "reference/python-services.md",
+        "reference/python-waiting.md",
+    ],
+)
+def test_the_designs_of_a_page_run(page, tmp_path):
     # A handler that waits needs its source.
-    (tmp_path / "page.py").write_text("\n".join(python_blocks(page)))
+    (tmp_path / "page.py").write_text("\n".join(python_blocks(ROOT / "docs" / page)))
     runpy.run_path(str(tmp_path / "page.py"))
 
 

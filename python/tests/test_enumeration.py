@@ -1,4 +1,4 @@
-"""The verdicts on generated classes agree with a plain enumeration of docs/model.md.
+"""The verdicts on generated classes agree with a plain enumeration of the fault model.
 
 The enumeration in `cases/differential` shares no code with Quorate. It has its own reading of each
 rule of the model, also of those that a class can change: queued messages to oneself, optional

@@ -15,7 +15,7 @@ from quorate._loading import load
 CASES = ROOT / "python" / "tests" / "cases"
 PAXOS = next(
     block[: block.index("\nRESTART")]
-    for block in python_blocks(ROOT / "docs" / "python.md")
+    for block in python_blocks(ROOT / "docs/reference/python-classes.md")
     if "class Paxos(" in block
 )
 

@@ -39,7 +39,7 @@ def test_a_design_has_the_verdicts_of_its_form_by_hand(name):
 
 
 def test_the_gallery_has_each_design_with_its_source():
-    page = (ROOT / "docs" / "gallery.md").read_text(encoding="utf-8")
+    page = (ROOT / "docs/reference/design-gallery.md").read_text(encoding="utf-8")
     assert DESIGNS == sorted(file.stem for file in BY_HAND.glob("*.py"))
     for name in ALL_DESIGNS:
         story = ast.get_docstring(ast.parse((GALLERY / f"{name}.py").read_text(encoding="utf-8")))

@@ -147,8 +147,8 @@ mod tests {
         assert!(integrity.contains("`quorate check flood-set -n 3 -f 1 --require integrity`"));
     }
 
-    /// Checks that `docs/glossary.md` matches the glossary that `explain` prints. `UPDATE_GOLDEN=1`
-    /// rewrites the page.
+    /// Checks that `docs/reference/glossary.md` matches the glossary that `explain` prints.
+    /// `UPDATE_GOLDEN=1` rewrites the page.
     #[test]
     fn the_book_has_the_same_glossary() {
         let mut page = String::from("# Glossary\n\n`quorate explain TERM` prints each of these.\n");
@@ -159,11 +159,11 @@ mod tests {
                 page += &format!("\nAlso: {}.\n", term.aliases.join(", "));
             }
         }
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/glossary.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/glossary.md");
         if std::env::var_os("UPDATE_GOLDEN").is_some() {
             std::fs::write(path, &page).expect("the page can be written");
         }
         let is_same = std::fs::read_to_string(path).is_ok_and(|saved| saved == page);
-        assert!(is_same, "docs/glossary.md differs; if it should, set UPDATE_GOLDEN=1");
+        assert!(is_same, "docs/reference/glossary.md differs; if it should, set UPDATE_GOLDEN=1");
     }
 }

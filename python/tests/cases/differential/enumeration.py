@@ -1,4 +1,4 @@
-"""A plain enumeration of docs/model.md for table-driven protocols. It shares no code with Quorate."""
+"""A plain enumeration of docs/reference/fault-model.md for table-driven protocols. It shares no code with Quorate."""
 import itertools
 from collections import deque
 

@@ -117,7 +117,7 @@ fn guide_code_appears_in_an_example() {
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let example = |name| read(&format!("examples/{name}/src/main.rs"));
     let names = ["roll-call", "election", "mutex", "vote", "lease"];
-    let (guide, examples) = (read("docs/designers.md"), names.map(example));
+    let (guide, examples) = (read("docs/reference/rust-protocols.md"), names.map(example));
     let blocks: Vec<&str> = guide.split("\n```").filter_map(|b| b.strip_prefix("rust\n")).collect();
     assert!(!blocks.is_empty());
     for block in blocks {
@@ -151,7 +151,7 @@ fn libraries_without_a_test_harness_have_no_tests() {
 /// excerpt of that file, with tabs expanded.
 #[test]
 fn quotes_in_guides_match_their_files() {
-    let page = read("docs/testers.md") + &read("docs/implementers.md");
+    let page = read("docs/tutorials/check-a-history.md") + &read("docs/how-to/write-an-adapter.md");
     let blocks = page.split("\n```").skip(1).step_by(2);
     let quotes = blocks.filter_map(|block| {
         let (first, quoted) = block.split_once('\n')?;

@@ -154,9 +154,9 @@ fn mutants_are_judged_as_listed(protocol: &str) {
     }
 }
 
-/// Returns the cells of each row of the table in `docs/errata.md`.
+/// Returns the cells of each row of the table in `docs/reference/published-bugs.md`.
 fn errata() -> impl Iterator<Item = Vec<&'static str>> {
-    let lines = include_str!("../../../../../docs/errata.md").lines();
+    let lines = include_str!("../../../../../docs/reference/published-bugs.md").lines();
     let rows = lines.filter(|line| line.starts_with('|')).skip(2);
     rows.map(|row| row.trim_matches('|').split(" | ").map(str::trim).collect())
 }

@@ -32,8 +32,10 @@ const END: &str = "tail m*/log; for pid in m*/pid; do crash ${pid:1:1} || true; 
 
 /// Runs the commands of the introduction to the runbooks, and then those under `heading`.
 fn runbook(heading: &str) {
-    let guide =
-        fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/operators.md"));
+    let guide = fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../../../docs/how-to/operate-the-store.md"
+    ));
     let guide = guide.expect("it is there");
     let chapter = guide.split("\n## ").find(|it| it.starts_with("Runbooks")).expect("it has them");
     let sections: Vec<_> = chapter.split("\n### ").collect();

@@ -3,7 +3,7 @@
 //!
 //! Each protocol has a module of three tests, so that the filter `museum::tests::paxos::` selects
 //! one protocol. `UPDATE_GOLDEN=1 cargo test --lib museum::tests::the_page` writes
-//! `docs/museum.md` again.
+//! `docs/reference/mutants.md` again.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -184,12 +184,15 @@ test_protocols! {
 
 #[test]
 fn the_page_lists_the_museum() {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/museum.md");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/mutants.md");
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         std::fs::write(&path, document()).expect("the page can be written");
     }
     let page = std::fs::read_to_string(&path).expect("the page can be read");
-    assert!(page == document(), "docs/museum.md differs; if it should, set UPDATE_GOLDEN=1");
+    assert!(
+        page == document(),
+        "docs/reference/mutants.md differs; if it should, set UPDATE_GOLDEN=1"
+    );
 }
 
 /// Formats a mutant's effect and the method that shows it as cells of a Markdown table.
