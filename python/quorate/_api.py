@@ -110,6 +110,8 @@ class Group:
     is_synchronous: bool = False
     #: The number of requests of each process, if unfinished ones are made again after a restart.
     repeatable_requests: int = 0
+    #: Whether a replayed process gets more than one request.
+    has_many_requests: bool = False
     #: Whether the class declares clocks or reads its clock, so that there may be instants.
     has_clocks: bool = False
 
@@ -190,14 +192,18 @@ class Step:
         self.lists_of_others: list[list[Process]] = []
         #: The refusal that was raised, if any. The driver raises it again after the handler.
         self.refusal: ProtocolError | None = None
-        #: The `Tasks` of `_tasks.py`, if handlers may wait.
+        #: The `Tasks` of `_tasks.py` if handlers may wait, or the `Live` of `_live.py` in a replay.
         self.tasks: Any = None
+        #: In a replay, the receiver and the number of each call that it has sent.
+        self.new_calls: list[tuple[Any, Any]] = []
         #: In a run on plain objects, the coroutines of the process by the names of their tasks.
         self.coroutines: Any = None
 
-    def refuse(self, message: str, place: Place | None = None) -> NoReturn:
+    def refuse(
+        self, message: str, place: Place | None = None, kind: type[ProtocolError] = ProtocolError
+    ) -> NoReturn:
         """Refuses the protocol, even if the handler catches the exception."""
-        self.refusal = ProtocolError(message, place or caller())
+        self.refusal = kind(message, place or caller())
         raise self.refusal
 
     def freeze(self, what: str, thing: Any, place: Place | None = None) -> _core.Frozen:
@@ -207,6 +213,8 @@ class Step:
                 return as_data(self.group.codec.freeze, thing)
             return self.group.codec.freeze(thing)
         except Unfreezable as error:
+            if error.is_time:
+                self.tasks.need_numbers()
             self.refuse(
                 f"This {what} holds {error.what}, which is not plain data. {error.advice}", place
             )
@@ -269,6 +277,8 @@ class Step:
                 "A condition cannot read the clock, because nothing would wake it. Write "
                 "await q.sleep(until=deadline), or q.timeout(q.until(...), at=deadline)."
             )
+        if self.tasks is not None:
+            self.tasks.require_engine_clock()
         if not self.group.has_clocks:
             self.refuse("This reads the clock. Write clocks = q.Clocks() in the checked class.")
         if sum(method.startswith("now ") for method, _, _ in self.draws) >= READINGS_MAX:
@@ -670,6 +680,12 @@ class Protocol(Base):
     optional_requests: ClassVar[bool] = False
     #: Whether `on_input` runs again after a restart if it, or a task that it spawned, was waiting.
     repeat_requests: ClassVar[bool] = False
+    #: How often the check may cancel each `on_input` and each action, at any `await`.
+    max_cancellations: ClassVar[int] = 0
+    #: How often a search follows each `while` loop of code that is replayed.
+    max_iterations: ClassVar[int] = 3
+    #: How many events a search lets reach each replayed process while its event loop is busy.
+    max_overlaps: ClassVar[int] = 1
     #: The rules of the model that the protocol is meant to rely on, and that a check does not
     #: doubt: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo",
     #: "no-restarts", "no-pauses", "no-drift" and "no-repeated-requests". It may also name the
@@ -681,9 +697,15 @@ class Protocol(Base):
     sequential: ClassVar[type | None] = None
 
     if TYPE_CHECKING:
-        on_input: Callable[..., None]
-        on_message: Callable[..., None]
-        on_timer: Callable[..., None]
+        # Each of these may be an `async def`.
+        start: Callable[..., Any]
+        on_input: Callable[..., Any]
+        on_message: Callable[..., Any]
+        on_timer: Callable[..., Any]
+    else:
+
+        def start(self) -> None:
+            """Sets the attributes that are not durable."""
 
     #: The keywords of the class statement, and the name of the class that has given `n`.
     _quorate_size: ClassVar[Mapping[str, Any]] = types.MappingProxyType({})
@@ -704,9 +726,6 @@ class Protocol(Base):
             size.setdefault("name", cls.__name__)
         cls._quorate_size = types.MappingProxyType(size)
 
-    def start(self) -> None:
-        """Sets the attributes that are not durable."""
-
     def suspended(self) -> list[str]:
         """Returns the names of the handlers that wait at an `await`, in alphabetical order."""
         tasks = self._quorate.tasks
@@ -714,7 +733,7 @@ class Protocol(Base):
         # Further executions of one handler are called "on_input 2", "on_input 3" and so on.
         return sorted(name.partition(" ")[0] for name in waits)
 
-    def send(self, to: int, message: Any) -> None:
+    def send(self, to: int | Service, message: Any) -> None:
         """Sends a copy of `message`, as it is now, to the process `to`.
 
         A message is plain data: numbers, strings, containers, enums and dataclasses, as in
@@ -722,7 +741,8 @@ class Protocol(Base):
         process `to`, it raises `ValueError`.
         """
         step = self._quorate
-        step.effects.append(("send", step.process(to), step.message(message, to=to)))
+        receiver = step.process(to)
+        step.effects.append(("send", receiver, step.message(message, to=receiver)))
 
     def broadcast(self, message: Any) -> None:
         """Sends a copy of `message` to the n processes, this one included. Roles get none."""

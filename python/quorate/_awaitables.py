@@ -4,7 +4,10 @@ An `Awaitable` only describes a wait. When a handler awaits it, the `Tasks` of t
 (`_tasks.py`) send its calls, set its timer and suspend the handler. A *step* is what a process
 does for one event, and a *service* is a process whose methods others can call.
 
-An awaitable must be used exactly once, in the step that makes it. A forgotten `await` would leave
+In a process that is replayed, the `Live` of `_live.py` takes the place of those `Tasks`, and an
+awaitable is a coroutine, which `asyncio.gather` and `asyncio.create_task` accept.
+
+An awaitable must be used exactly once. A forgotten `await` would leave
 a call unsent, and a design that does nothing looks safe. So the class is *refused* with a
 `ProtocolError` then.
 """
@@ -15,9 +18,9 @@ import contextvars
 import dataclasses
 import inspect
 from collections.abc import Callable, Coroutine, Generator, Iterable
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
-from ._errors import Place, ProtocolError, caller
+from ._errors import NeedsReplay, Place, ProtocolError, caller
 from ._instants import Duration, Instant, timer_deadline, timer_ms
 
 #: The `Tasks` of `_tasks.py` of the step that is running, if its protocol has any.
@@ -32,19 +35,36 @@ def _tasks(what: str) -> Any:
     return tasks
 
 
-def _refuse(message: str) -> NoReturn:
+def _refuse(message: str, kind: type[ProtocolError] = ProtocolError) -> NoReturn:
     """Refuses the class. Within a step, that holds even if the handler catches the exception."""
     tasks = running.get()
     if tasks is not None:
-        tasks.step.refuse(message)
-    raise ProtocolError(message, caller())
+        tasks.step.refuse(message, kind=kind)
+    raise kind(message, caller())
+
+
+class Keyword(NamedTuple):
+    """An argument of a call that cannot be given by position."""
+
+    name: str
+    value: Any
+
+
+# `tree.rs` knows this class by its name.
+Keyword.__name__ = "(keyword)"
+
+
+def split_arguments(arguments: tuple[Any, ...]) -> tuple[list[Any], dict[str, Any]]:
+    """Returns the positional arguments of a call, and those that are given by name."""
+    positional = [argument for argument in arguments if type(argument) is not Keyword]
+    return positional, dict(argument for argument in arguments if type(argument) is Keyword)
 
 
 @dataclasses.dataclass(eq=False)
 class Awaitable:
     """One thing to wait for. Nothing happens until it is awaited."""
 
-    #: One of "call", "gather", "quorum", "until", "sleep", "pause" and "coroutine".
+    #: One of "call", "gather", "quorum", "until", "sleep", "pause", "coroutine" and "tasks".
     kind: str
     #: The receiver, the method and the arguments of each call.
     calls: tuple[tuple[Any, str, tuple[Any, ...]], ...] = ()
@@ -55,10 +75,14 @@ class Awaitable:
     ms: float | None = None
     #: The line of the user's code that has made it.
     place: Place | None = None
-    #: The call of an `async def` that runs under a timeout. It has not begun.
+    #: The call of an `async def` that runs under a timeout. It has not begun. For "tasks", it is
+    #: all that a `q.gather` runs.
     coroutine: Any = None
     #: The deadline, if it has one in place of `ms`.
     at: Instant | float | None = None
+    #: In a replay: the `async def` that does the waiting, and its coroutine once that has begun.
+    runner: Any = None
+    _running: Any = None
 
     @property
     def has_timer(self) -> bool:
@@ -72,21 +96,42 @@ class Awaitable:
             discard(self)
 
         self.place = caller()
-        _tasks("await").unawaited.append(self)
+        _tasks("await").note_made(self)
         return self
 
-    def __await__(self) -> Generator[Awaitable, Any, Any]:
-        return (yield self)
+    def __await__(self) -> Generator[Any, Any, Any]:
+        if self.runner is None:
+            return (yield self)
+        return (yield from self.runner(self.use()).__await__())
+
+    def _coroutine(self) -> Any:
+        """Returns the coroutine for which this stands in a task of `asyncio`."""
+        if self.runner is None:
+            _refuse("Only a handler can await this.", NeedsReplay)
+        if self._running is None:
+            self._running = self.runner(self.use())
+        return self._running
+
+    def send(self, value: Any) -> Any:
+        """With `throw` and `close`, this makes it a `collections.abc.Coroutine`."""
+        return self._coroutine().send(value)
+
+    def throw(self, *error: Any) -> Any:
+        """Raises an exception at its wait, as the cancellation of its task does."""
+        return self._coroutine().throw(*error)
+
+    def close(self) -> None:
+        """Ends it, or says that it will never be awaited."""
+        self._coroutine().close()
 
     def __bool__(self) -> NoReturn:
         _refuse("This has no result yet. Write await before it.")
 
     def use(self) -> Awaitable:
         """Notes that this is awaited, or has become a part of something else."""
-        unawaited = _tasks("await").unawaited
-        if self not in unawaited:
+        tasks = self.runner.__self__ if self.runner else _tasks("await")
+        if not tasks.note_used(self):
             _refuse("This is awaited twice. Make the call again, or keep its result.")
-        unawaited.remove(self)
         return self
 
 
@@ -99,31 +144,47 @@ def remote_method(process: Any, name: str) -> Callable[..., Awaitable]:
     method = tasks.method_of(process, name)
 
     def call(*arguments: Any, **keywords: Any) -> Awaitable:
-        try:
-            # `None` stands for the service's `self`.
-            bound = inspect.signature(method).bind(None, *arguments, **keywords)
-        except TypeError as error:
-            # An `except Exception` that is meant for the service's errors would hide a `TypeError`.
-            _refuse(f"This call does not fit the parameters of {name}: {error}.")
+        # An object that is served may have a method whose parameters Python cannot tell.
+        if method is not None:
+            try:
+                # `None` stands for the service's `self`.
+                bound = inspect.signature(method).bind(None, *arguments, **keywords)
+            except TypeError as error:
+                # An `except Exception` that is meant for the service's errors would hide this one.
+                _refuse(f"This call does not fit the parameters of {name}: {error}.")
+            # Equal calls are one message, however their arguments are given.
+            arguments, keywords = bound.args[1:], bound.kwargs
 
-        # A request has only positional arguments. Defaults fill the gaps before a keyword.
-        if keywords:
-            bound.apply_defaults()
-        if bound.kwargs:
-            _refuse(f"Let {name} take its arguments by position too.")
-        return Awaitable("call", ((process, name, bound.args[1:]),), needed=1).made()
+        named = [Keyword(*item) for item in keywords.items()]
+        return Awaitable("call", ((process, name, (*arguments, *named)),), needed=1).made()
 
     return call
 
 
-def _calls(function: str, given: Iterable[Any]) -> tuple[Any, ...]:
+def _is_call(thing: Any) -> bool:
+    """Returns true for a single call of a service, without a timeout."""
+    return isinstance(thing, Awaitable) and thing.kind == "call" and not thing.has_timer
+
+
+def _is_replayed() -> bool:
+    """Returns true if the running step is on an event loop."""
+    return bool(getattr(running.get(), "has_event_loop", False))
+
+
+async def _awaiting(awaited: Any) -> Any:
+    return await awaited
+
+
+def _calls(
+    function: str, given: Iterable[Any], refusal: type[ProtocolError] = ProtocolError
+) -> tuple[Any, ...]:
     """Uses up awaitables that must be single calls without a timeout, and returns those calls."""
     calls: list[Any] = []
     for awaitable in given:
-        is_call = isinstance(awaitable, Awaitable) and awaitable.kind == "call"
-        if not is_call or awaitable.has_timer:
+        if not _is_call(awaitable):
+            kind = refusal if inspect.isawaitable(awaitable) else ProtocolError
             discard(awaitable)
-            _refuse(f"q.{function} takes calls of services, such as self.store.get(key).")
+            _refuse(f"q.{function} takes calls of services, such as self.store.get(key).", kind)
         calls += awaitable.use().calls
     return tuple(calls)
 
@@ -136,14 +197,16 @@ def discard(thing: Any) -> None:
         thing.close()
 
 
-def gather(*calls: Awaitable) -> Awaitable:
+def gather(*calls: Any) -> Awaitable:
     """Makes several calls at once. Awaiting it returns the list of their results, in this order.
 
     For example, `a, b = await q.gather(self.store.get("a"), self.store.get("b"))`. The first
-    exception of a call is raised at once. Raises `ProtocolError` if an argument is not a call of a
-    service.
+    exception of a call is raised at once. Anything else that can be awaited runs as a task, as in
+    `asyncio.gather`. Raises `ProtocolError` for an argument that cannot be awaited.
     """
-    return Awaitable("gather", _calls("gather", calls), len(calls)).made()
+    if _is_replayed() and all(map(inspect.isawaitable, calls)) and not all(map(_is_call, calls)):
+        return Awaitable("tasks", coroutine=calls).made()
+    return Awaitable("gather", _calls("gather", calls, NeedsReplay), len(calls)).made()
 
 
 def quorum(calls: Iterable[Awaitable], size: int | None = None) -> Awaitable:
@@ -212,15 +275,22 @@ def timeout(
     As with `asyncio.timeout`, one timer then runs over all waits inside. If it fires, the current
     wait raises `asyncio.CancelledError`, which becomes `TimeoutError` when it leaves the function.
 
-    Raises `ProtocolError` for anything else, such as a `q.sleep`.
+    Raises `ProtocolError` for something that cannot be awaited.
     """
+    is_simple = isinstance(awaited, Awaitable) and not awaited.has_timer
+    if isinstance(awaited, Awaitable) and awaited.kind in ("pause", "tasks"):
+        is_simple = False
+    if not is_simple and not inspect.iscoroutine(awaited):
+        can_wait = inspect.isawaitable(awaited)
+        if not (can_wait and _is_replayed()):
+            discard(awaited)
+            message = "q.timeout takes something to await, such as the call of a service."
+            _refuse(message, NeedsReplay if can_wait else ProtocolError)
+        awaited = _awaiting(awaited)
     if inspect.iscoroutine(awaited):
         awaited = Awaitable("coroutine", coroutine=awaited).made()
 
-    if not isinstance(awaited, Awaitable) or awaited.kind == "pause" or awaited.has_timer:
-        discard(awaited)
-        takes = "q.timeout takes one call of a service or of an async def"
-        _refuse(f"{takes}, q.gather, q.quorum or q.until. Put anything else into an async def.")
+    assert isinstance(awaited, Awaitable)
     if (ms is None) == (at is None):
         _refuse("q.timeout takes either a duration ms or a deadline at.")
     deadline = None if at is None else timer_deadline(at)
@@ -234,9 +304,10 @@ def spawn(started: Any) -> None:
     later step, and runs beside the other handlers. Under synchrony, and with clocks, no time passes
     before it.
 
-    For example, `q.spawn(self.renew_lease())`. Anything else raises `ProtocolError`.
+    For example, `q.spawn(self.renew_lease())`. What cannot be awaited raises `ProtocolError`.
     """
-    if inspect.iscoroutine(started):
+    is_task = _is_replayed() and inspect.isawaitable(started) and not _is_call(started)
+    if is_task or inspect.iscoroutine(started):
         _tasks("q.spawn").spawn(started)
     else:
-        _tasks("q.spawn").send_without_reply(*_calls("spawn", [started]))
+        _tasks("q.spawn").send_without_reply(*_calls("spawn", [started], NeedsReplay))

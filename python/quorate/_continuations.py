@@ -10,7 +10,7 @@ A real coroutine cannot be copied or compared, but a search must do both with ev
 - A `Continuation` is a stack of `Frame`s, each with a program, a place and variables. It is resumed
   like a coroutine.
 
-As a cross-check, every run that is shown is repeated on real coroutines (`_plain.py`).
+Code for which this cannot be done raises `NeedsReplay`. As a cross-check, every run that is shown is repeated on real coroutines (`_plain.py`).
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from ._control_flow import PREFIX, RESULT, Graph, Node, assigned, live_after, parse
-from ._errors import Cancelled, ProtocolError, caller
+from ._errors import Cancelled, NeedsReplay, ProtocolError, caller
 
 
 def _sequence(items: Any, is_new: bool) -> Any:
@@ -36,7 +36,7 @@ def _sequence(items: Any, is_new: bool) -> Any:
     if not isinstance(items, list | tuple | range | str):
         kind = type(items).__name__
         message = f"A loop that waits needs a list, a tuple or a range, and this is a {kind}."
-        raise ProtocolError(f"{message} Write sorted(...) or list(...) around it.", caller())
+        raise NeedsReplay(f"{message} Write sorted(...) or list(...) around it.", caller())
 
     if isinstance(items, range | list) and not is_new:
         return items
@@ -112,7 +112,7 @@ def _definition(function: Any) -> ast.AsyncFunctionDef:
 
     message = f"{code.co_name} waits, so its source is needed, and that is missing or has changed."
     advice = "Keep it in a file or a notebook, and load that again."
-    raise ProtocolError(f"{message} {advice}", (file, code.co_firstlineno))
+    raise NeedsReplay(f"{message} {advice}", (file, code.co_firstlineno))
 
 
 def first_line(definition: ast.FunctionDef | ast.AsyncFunctionDef) -> int:
@@ -176,7 +176,7 @@ def _refuse_mangled_names(definition: ast.AsyncFunctionDef, file: str) -> None:
         name = node.id if isinstance(node, ast.Name) else node.attr
         if name.startswith("__") and not name.endswith("__"):
             message = f"In a handler that waits, write {name} with one underscore."
-            raise ProtocolError(message, (file, node.lineno))
+            raise NeedsReplay(message, (file, node.lineno))
 
 
 class Place(NamedTuple):
@@ -362,7 +362,7 @@ class Programs:
         """Returns the frame that takes the place of a new coroutine, and closes that coroutine.
 
         Calling an `async def` runs none of its body, but binds its arguments. Those become the
-        variables of the frame. Raises `ProtocolError` if it has begun, or has no program.
+        variables of the frame. Raises `NeedsReplay` if it has begun, or has no program.
         """
         code = coroutine.cr_code
         is_new = inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED
@@ -376,7 +376,7 @@ class Programs:
                 if all(variables.get(name) is cell.cell_contents for name, cell in cells):
                     return Frame(program, 0, program.kept(0, variables))
 
-        raise ProtocolError(
+        raise NeedsReplay(
             f"{code.co_name} cannot be awaited here. Await the call of a method or of a function "
             "of the module, and only once.",
             (code.co_filename, code.co_firstlineno),

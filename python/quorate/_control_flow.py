@@ -8,7 +8,7 @@ there, which are those that it may read later (decision 0067).
 To *hoist* an `await` is to move it out of a larger expression into such a statement. That must
 keep Python's order of evaluation, because other handlers may change attributes during the wait:
 `self.x + await f()` becomes `a = self.x`, `b = await f()` and `a + b`. A construct for which that
-is not done is refused with a `ProtocolError`.
+is not done raises `NeedsReplay`.
 
 The graph is built backwards: each method gets the node that follows some code, and returns the
 node at which that code begins.
@@ -22,7 +22,7 @@ import itertools
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple, NoReturn
 
-from ._errors import ProtocolError
+from ._errors import NeedsReplay
 
 #: The prefix of the variables that the graph adds, and of the helpers that it calls.
 PREFIX = "_quorate_"
@@ -167,7 +167,7 @@ def _is_unpacked(node: Any, owner: Any, key: Any) -> bool:
 
 
 class Graph:
-    """The graph of one function. Its constructor raises `ProtocolError` for what it cannot hold."""
+    """The graph of one function. Its constructor raises `NeedsReplay` for what it cannot hold."""
 
     def __init__(self, definition: ast.AsyncFunctionDef, file: str) -> None:
         self._file = file
@@ -200,7 +200,7 @@ class Graph:
         self._find_live_variables()
 
     def _refuse(self, node: Any, message: str) -> NoReturn:
-        raise ProtocolError(message, (self._file, node.lineno))
+        raise NeedsReplay(message, (self._file, node.lineno))
 
     def _refuse_unsupported(self, definition: ast.AsyncFunctionDef) -> None:
         """Refuses the constructs whose state during a wait is not just a node and variables."""

@@ -28,7 +28,7 @@ from typing import Any, NamedTuple
 
 from ._always_true import Conditions
 from ._continuations import Programs, first_line
-from ._errors import Place, ProtocolError
+from ._errors import BUGS, NeedsReplay, Place, ProtocolError
 from ._inspection import Inspection, closure, instructions
 from ._premises import Delegation, Reader, is_connective
 from ._roles import RoleClass, takes
@@ -60,9 +60,6 @@ _Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
 #: A call, with the function that it is in.
 _Site = tuple[types.CodeType, ast.expr]
-
-#: The errors that come from a bug in the code, and not from a fault that it should tolerate.
-_BUGS = (AttributeError, NameError, TypeError, AssertionError)
 
 #: Such errors of a step or a predicate, each with its line, or with `None` if the code expects it.
 Mistakes = dict[BaseException, Place | None]
@@ -225,8 +222,7 @@ class Coverage:
 
         # `declaration.rs` sets the points of changes itself, and expects them to come first.
         fields = sorted({*inspection.assigned, *durable})
-        for name in fields:
-            self._add(Point("change", name))
+        self._changes = {name: self._add(Point("change", name)) for name in fields}
         self._mentions = {}
         for name in (*fields, "output"):
             self._mentions[name] = self._add(Point("mention", name))
@@ -259,6 +255,10 @@ class Coverage:
         self.points.append(point)
         return bit
 
+    def change_of(self, attribute: str) -> int:
+        """Returns the point which says that an attribute has changed, or 0 if it has none."""
+        return self._changes.get(attribute, 0)
+
     def _names_from(self, roots: list[Any]) -> set[str]:
         """Returns the names in some functions, and in those that they seem to call."""
         return {name for function in self._reachable(roots) for name in _names(function.__code__)}
@@ -268,7 +268,8 @@ class Coverage:
         if role not in self._callers:
             members = [inspect.getattr_static(role.cls, name) for name in dir(role.cls)]
             waits = any(map(inspect.iscoroutinefunction, self._reachable(members)))
-            self._callers[role] = waits and any(callee.methods for callee in self._roles)
+            can_be_called = (callee.methods or callee.factory for callee in self._roles)
+            self._callers[role] = waits and any(can_be_called)
         return self._callers[role]
 
     def may_fail(self, function: Any) -> bool:
@@ -399,8 +400,9 @@ class Coverage:
             on_entry |= self._mentions.get(name, 0)
         self._codes[id(function.__code__)] = _Code(function.__code__, on_entry, {}, False)
 
-        if self._programs.by_name:
+        if self._inspection.coroutines:
             self._refuse_unawaited(function)
+        if self._programs.by_name and function in self._inspection.compiled_functions:
             self._refuse_active_exception(function)
 
         # An `async def` runs as its compiled program, which has the positions of the source.
@@ -423,6 +425,10 @@ class Coverage:
             # These await the coroutine, or pass it on to something that may.
             if isinstance(parent, ast.Await | ast.Call | ast.Return | ast.Lambda):
                 continue
+            # Unless it is a statement, it may be awaited later. A replay sees whether it is.
+            is_dropped = isinstance(parent, ast.Expr)
+            if not is_dropped and function not in self._inspection.compiled_functions:
+                continue
             for node in ast.iter_child_nodes(parent):
                 match node:
                     case ast.Call(ast.Name(name)):
@@ -438,7 +444,8 @@ class Coverage:
                 if targets and all(map(inspect.iscoroutinefunction, targets)):
                     message = f"{name} is an async def, so this call does nothing."
                     place = (function.__code__.co_filename, node.lineno)
-                    raise ProtocolError(f"{message} Write await before it, or q.spawn(...).", place)
+                    kind = ProtocolError if is_dropped else NeedsReplay
+                    raise kind(f"{message} Write await before it, or q.spawn(...).", place)
 
     def _refuse_active_exception(self, function: types.FunctionType) -> None:
         """Refuses code that reads which exception is being handled, since no state keeps that."""
@@ -459,7 +466,7 @@ class Coverage:
                     continue
             message = f"Beside handlers that wait, {what} is not supported."
             advice = "Name the exception with `as`, and pass it on."
-            raise ProtocolError(f"{message} {advice}", (function.__code__.co_filename, node.lineno))
+            raise NeedsReplay(f"{message} {advice}", (function.__code__.co_filename, node.lineno))
 
     def _add_code(
         self, code: types.CodeType, entry: int, statements: Iterable[ast.stmt], function: int | None
@@ -630,7 +637,7 @@ class Coverage:
     ) -> None:
         """Notes an exception that passes through a frame, if it comes from a bug."""
         # An exception of the user's own class is part of the design, whatever its base is.
-        if not isinstance(error, _BUGS) or self._inspection.is_own_class(type(error)):
+        if not isinstance(error, BUGS) or self._inspection.is_own_class(type(error)):
             return
         mistakes.setdefault(error, (frame.f_code.co_filename, frame.f_lineno))
 
@@ -657,7 +664,7 @@ class Coverage:
                 listed += [member for member in value if isinstance(member, type)]
 
         # A base as broad as `Exception` does not show that this error was expected.
-        kinds = [kind for kind in type(error).__mro__ if issubclass(kind, _BUGS)]
+        kinds = [kind for kind in type(error).__mro__ if issubclass(kind, BUGS)]
         return any(kind.__name__ in names or kind in listed for kind in kinds)
 
     def trace(

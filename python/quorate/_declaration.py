@@ -21,23 +21,23 @@ import enum
 import inspect
 import itertools
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from string import ascii_uppercase
-from typing import Any
+from typing import Any, NoReturn
 
 from . import _core
 from ._api import Base, Protocol, Rounds, Service, line_of_attribute
 from ._continuations import Programs
 from ._coverage import Coverage
-from ._errors import Cancelled, Error, Place, ProtocolError, QuestionError
+from ._errors import Cancelled, Error, NeedsReplay, Place, ProtocolError, QuestionError
 from ._footprints import VARIABLES, bits_of
 from ._inspection import Inspection, own_uses
 from ._instants import TIMER_MS_MAX, Clocks
 from ._objects import Record, Unfreezable, new_codec
-from ._order import Orders
+from ._order import EVERY_HOLDER, Orders
 from ._placement import refuse_ignored_declarations
 from ._problems import ALIASES, PROBLEMS, default_promises
-from ._roles import Parameter, RoleClass, read_roles, takes, written
+from ._roles import SERVED, Parameter, RoleClass, read_roles, takes, written
 from ._tables import Tables
 from ._threshold import ThresholdRounds, check_class
 
@@ -61,6 +61,13 @@ ASSUMPTIONS = (
 #: The names of built-in settings, of the parameters of predicates, and of inherited members.
 _RESERVED = {"each", "repeat_requests", "processes", "messages", "outputs", *dir(Base)}
 
+#: The class attributes that bound a replay, in the order of `Bounds` in `_live.py`.
+REPLAY_SETTINGS = {
+    "max_iterations": "how often a search follows each while loop of replayed code",
+    "max_overlaps": "how many events may reach a replayed process while its event loop is busy",
+    "max_cancellations": "how often each request and each action may be cancelled",
+}
+
 #: The handlers, each with its parameters after `self`.
 _ROUNDS = {"rounds": "", "start": "value", "send": "round", "receive": "round, inbox"}
 _PROTOCOL = {"start": "", "on_input": "value", "on_message": "sender, message", "on_timer": "name"}
@@ -72,7 +79,14 @@ class Declaration:
     `overrides` replaces what the class declares, and the class in its "properties" the predicates.
     """
 
-    def __init__(self, cls: Any, name: str, overrides: dict[str, Any] | None = None) -> None:
+    def __init__(
+        self,
+        cls: Any,
+        name: str,
+        overrides: dict[str, Any] | None = None,
+        replayed: Collection[str] = (),
+    ) -> None:
+        """Raises `NeedsReplay` if more roles must be replayed than those named in `replayed`."""
         if not isinstance(cls, type) or not issubclass(cls, Rounds | Protocol):
             raise QuestionError(f"{cls!r} is not a subclass of quorate.Rounds or quorate.Protocol")
         self.cls: Any = cls
@@ -97,12 +111,24 @@ class Declaration:
             check_class(cls, self.problem)
 
         # Then comes what the code does.
-        self.inspection = Inspection(*self.classes)
-        self.programs = Programs(() if self.in_rounds else self.inspection.coroutines)
+        self._read_replay(replayed)
+        roles = (self.members, *self.roles)
+        self.inspection = Inspection(
+            [root for role in roles if not role.is_replayed for root in roots_of(role)],
+            [root for role in roles if role.is_replayed for root in roots_of(role)],
+        )
+        if any(role.factory for role in roles):
+            self.inspection.assigned.add(SERVED)
+        compiled = self.inspection.compiled_functions
+        coroutines = [function for function in self.inspection.coroutines if function in compiled]
+        self.programs = Programs(() if self.in_rounds else coroutines)
         self.has_services = any(issubclass(role_class, Service) for role_class in self.classes)
         #: Whether a handler may wait, or a method may be called.
-        self.has_tasks = self.has_services or bool(self.programs.by_name)
+        self.has_tasks = self.has_services or bool(self.programs.by_name) or self.has_replay
         self.codec = new_codec(thing for thing, _ in self.inspection.shared.values())
+        if self.has_replay:
+            # A replay takes each message as it is, and does not try the orders of its dicts.
+            self.codec.ordered.add(EVERY_HOLDER)
         self.orders = Orders(self.codec, self.inspection.needs_exact_types)
         self.is_signed = self._mentions_any(("sign", "countersign"))
         self.has_own_lies = callable(getattr(cls, "lies", None))
@@ -114,6 +140,7 @@ class Declaration:
         self._read_switches()
         self._read_assumptions()
         self._read_clocks()
+        self._read_replay_settings()
         if not self.is_graded:
             refuse_ignored_declarations(self)
         #: The attributes of which each step reports whether it has read or set them.
@@ -138,6 +165,9 @@ class Declaration:
             [self.members, *self.roles], self.inspection, self.durable_names, self.programs
         )
 
+        #: Whether a step that is not replayed must be kept from the clock, chance and the outside.
+        #: The inspection does not read the code of packages.
+        self.guards_steps = self.inspection.uses_packages and self.may_be_replayed(self.inspection)
         #: Whether links are FIFO, by the class or by an option.
         self.is_fifo = self.fifo
         #: Whether a check may try fewer processes first. It may not once that has been refused.
@@ -146,6 +176,40 @@ class Declaration:
         self.has_lied = False
         #: The traceback of each exception of a handler, by its text in a verdict.
         self.tracebacks: dict[str, str] = {}
+
+    def _read_replay(self, replayed: Collection[str]) -> None:
+        for role in (self.members, *self.roles):
+            role.is_replayed = role.name in replayed
+        #: Whether some role is replayed.
+        self.has_replay = bool(replayed)
+
+    def may_be_replayed(self, inspection: Inspection) -> bool:
+        """Returns true for a design with services or coroutines, given what its handlers reach.
+
+        Any other class is a state machine by intent, and gains more from advice on how to stay one.
+        The proofs about ballots need states that are data, and an assignment asks for the same.
+        """
+        has_services = any(issubclass(cls, Service) for cls in self.classes)
+        waits = has_services or bool(inspection.coroutines) or inspection.uses_asyncio
+        has_ballots = any(name in inspection.attributes for name in _NEW_BALLOTS)
+        return waits and not (self.in_rounds or self.is_graded or has_ballots)
+
+    def start_again_for(self, error: NeedsReplay) -> NoReturn:
+        """Makes the check start again so that `error` is avoided, or raises it if nothing helps."""
+        raise error
+
+    def _read_replay_settings(self) -> None:
+        """Reads the bounds of a replay. `--set` can replace each."""
+        #: The name, the value and the description of each that the class does not use otherwise.
+        self.replay_settings: list[tuple[str, str, str]] = []
+        if not (self.has_tasks and self.may_be_replayed(self.inspection)):
+            return
+
+        for name, description in REPLAY_SETTINGS.items():
+            # An attribute that the code reads is the user's own.
+            if name not in self.constants and name not in self.inspection.attributes:
+                value = str(getattr(self.cls, name))
+                self.replay_settings.append((name, value, description))
 
     def _mentions_any(self, attributes: Sequence[str]) -> bool:
         return any(name in self.inspection.attributes for name in attributes)
@@ -378,6 +442,9 @@ class Declaration:
             for name in sorted(role.guarantees):
                 self.guarantees.append(offered[name].format(role.name))
 
+        if self.has_replay:
+            self.guarantees.append("replayed code does not depend on the order of sets or of ids")
+
     def _check_construction(self, cls: Any) -> None:
         """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""
         for base in cls.__mro__:
@@ -425,7 +492,7 @@ class Declaration:
                 raise ProtocolError(message, head(handler))
             refuse_coroutine(handler, head(handler), may_wait=not self.in_rounds)
 
-        for name in role.methods:
+        for name in role.methods if role.factory is None else ():
             method = getattr(cls, name)
             refuse_coroutine(method, head(method), may_wait=True)
 
@@ -499,6 +566,11 @@ class Declaration:
                 place = self.head(method)
             message = f"{method} raised {type(error).__name__}: {error}"
             raise ProtocolError(message, place) from error
+
+
+def roots_of(role: RoleClass) -> list[Any]:
+    """Returns all from which the code of a role can be reached."""
+    return [role.cls] if role.factory is None else [role.cls, role.factory]
 
 
 def head(function: Any, file: str = "") -> Place:

@@ -20,7 +20,7 @@ from typing import Any
 
 from . import _core
 from ._api import Step
-from ._errors import Cancelled, Place, ProtocolError
+from ._errors import Cancelled, NeedsReplay, Place, ProtocolError
 from ._footprints import with_uses
 from ._handlers import Call, Handlers
 from ._objects import Record, Unfreezable
@@ -52,11 +52,11 @@ def _executed_lines(
             lines.append((frame.f_code.co_filename, frame.f_lineno))
         return trace
 
-    _run_traced(trace, lambda: handlers.invoke(call, process, arguments))
+    run_traced(trace, lambda: handlers.invoke(call, process, arguments))
     return lines or [handlers.subject.head(call.handler)]
 
 
-def _run_traced(trace: Callable[..., Any], work: Callable[[], None]) -> BaseException | None:
+def run_traced(trace: Callable[..., Any], work: Callable[[], Any]) -> BaseException | None:
     """Does `work` under `sys.settrace`. Returns its exception, which is already known, if any."""
     usual_trace = sys.gettrace()
     sys.settrace(trace)
@@ -137,18 +137,25 @@ def effective_lines(handlers: Handlers, call: Call) -> str:
     arguments = handlers.codec.thaw(call.arguments)
     tracer = _EffectTracer(handlers, process, step)
 
-    error = _run_traced(tracer.trace, lambda: handlers.invoke(call, process, arguments))
+    error = run_traced(tracer.trace, lambda: handlers.invoke(call, process, arguments))
     frames = [] if error is None else handlers.subject.inspection.user_frames(error)
     if frames:
         tracer.effective[frames[-1].filename, frames[-1].lineno or 0] = None
     tracer.finish_line()
 
     if step.tasks and step.tasks.has_ignored_reply:
-        return "ignores a reply for which it no longer waits"
+        return listing(handlers, None)
 
     places = list(tracer.effective)
     if not places and tracer.running:
         places = [tracer.running]
+    return listing(handlers, places)
+
+
+def listing(handlers: Handlers, places: list[Place] | None) -> str:
+    """Returns the last of some lines with their numbers. `None` stands for an ignored reply."""
+    if places is None:
+        return "ignores a reply for which it no longer waits"
     class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
     return "\n".join(_numbered_line(place, class_file) for place in places[-LINES_MAX:])
 
@@ -221,7 +228,7 @@ def unfreezable_state(
     """Explains why freezing the attributes after a step has raised `error`."""
     lines = _executed_lines(handlers, call, lambda now: _error_of(handlers, now) is not None)
     if isinstance(error, _core.Aliased):
-        return ProtocolError(_aliased(handlers, attributes, error.args[0]), lines[-1])
+        return NeedsReplay(_aliased(handlers, attributes, error.args[0]), lines[-1])
 
     # The culprit is the first attribute that fails in the same way when it is frozen alone.
     culprit = next(iter(attributes))
@@ -235,7 +242,7 @@ def unfreezable_state(
         message = f"self.{culprit} {verb} {error.what}, which a state cannot hold. {error.advice}"
     else:
         message = f"self.{culprit} is nested ever more deeply. Bound it, or keep it flat."
-    return ProtocolError(message, _last_mention(handlers, lines, [culprit]))
+    return NeedsReplay(message, _last_mention(handlers, lines, [culprit]))
 
 
 def _aliased(handlers: Handlers, attributes: dict[str, Any], thing: Any) -> str:

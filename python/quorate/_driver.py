@@ -32,12 +32,13 @@ from ._ballots import hiding_numbers
 from ._counts import Oracle
 from ._coverage import Mistakes, as_bytes
 from ._declaration import Declaration
-from ._errors import Cancelled, Place, ProtocolError
+from ._errors import Cancelled, NeedsReplay, Place, ProtocolError
 from ._handlers import Call, Handlers, Result
 from ._instants import Suspended
 from ._lies import MessageType
 from ._objects import Record, Unfreezable, attributes_of
 from ._order import Different, Trials
+from ._replay import Replayer, guarded
 from ._tables import TableUse
 from ._tasks import COUNTER, INCARNATION, REPEATED, Request, is_pending, unfreezable_variable
 
@@ -72,8 +73,10 @@ class Driver(Handlers):
         oracle: Oracle | None = None,
         settings: dict[str, Any] | None = None,
         model: Sequence[Any] = (),
+        replay_bounds: Sequence[int] = (),
     ) -> None:
-        super().__init__(subject, n, f, values, last, oracle, settings or {}, model)
+        super().__init__(subject, n, f, values, last, oracle, settings or {}, model, replay_bounds)
+        self.replayer = Replayer(self, self._describe)
         #: The result of `rounds()`. It is 0 without rounds, and in a proof for all sizes.
         self.rounds = self._count_rounds() if subject.in_rounds and not oracle else 0
         self._last = last or self.rounds
@@ -115,14 +118,12 @@ class Driver(Handlers):
             effects = self.subject.orders.call(self._operate, call.arguments, place)
             return call.state, effects, [], None, 0, *_UNTRACED
 
-        # Whether a timeout is a mere retry is known only after it has run, so it is tried as one.
-        if call.handler == "on_timer" and self.merges_retries:
-            retry = call._replace(is_retry=True)
-            if self.only_repeats_calls(call, self._in_every_order(retry)[0]):
-                call = retry
-
         try:
+            call = self._as_retry(call)
             result, reads, points, footprint = self._in_every_order(call)
+        except NeedsReplay as error:
+            error.role = error.role or self.roles[call.me].name
+            self.subject.start_again_for(error)
         except Suspended as suspended:
             return call.state, self.codec.freeze(()), suspended.args[0], None, READS_ME, *_UNTRACED
 
@@ -142,6 +143,13 @@ class Driver(Handlers):
             if state == call.state and not effects.parts():
                 points &= ~(coverage.mentions | coverage.actions)
         return *result, reads, as_bytes(points), footprint
+
+    def _as_retry(self, call: Call) -> Call:
+        """Returns a timeout as a retry if it is a mere retry, which is known only after a trial."""
+        if call.handler != "on_timer" or not self.merges_retries or self.roles[call.me].is_replayed:
+            return call
+        retry = call._replace(is_retry=True)
+        return retry if self.only_repeats_calls(call, self._in_every_order(retry)[0]) else call
 
     def _compare(self, call: Call) -> _core.Frozen:
         """Returns, frozen, whether two results of an operation are equal by Python's `==`."""
@@ -174,13 +182,19 @@ class Driver(Handlers):
 
     def lines(self, *arguments: Any) -> str:
         """Returns the lines of code with which a `Call` has its effects. `steps.rs` calls it."""
+        call = Call(*arguments)
+        if self.roles[call.me].is_replayed:
+            return _diagnosis.listing(self, self.replayer.lines(call))
         with hiding_numbers():
-            return _diagnosis.effective_lines(self, Call(*arguments))
+            return _diagnosis.effective_lines(self, call)
 
     def uses(self, *arguments: Any) -> str:
         """Returns the lines in which a `Call` uses each attribute. `steps.rs` calls it."""
+        call = Call(*arguments)
+        if self.roles[call.me].is_replayed:
+            return ""
         with hiding_numbers():
-            return _diagnosis.uses_of_attributes(self, Call(*arguments))
+            return _diagnosis.uses_of_attributes(self, call)
 
     def _operate(self, thawed: Any) -> _core.Frozen:
         """Applies an operation to the user's `sequential` specification, for linearizability.
@@ -201,6 +215,10 @@ class Driver(Handlers):
 
         Returns the join of the results, and the unions of the reads, points and footprints.
         """
+        if self.roles[call.me].is_replayed:
+            replayed, covered = self.replayer.step(call)
+            return replayed, READS_ME, covered, _UNTRACED[1]
+
         subject = self.subject
         traced = self.traced.get(self.classes[call.me])
         reads = points = variables_read = variables_set = 0
@@ -272,7 +290,7 @@ class Driver(Handlers):
         mistakes: Mistakes | None = {} if is_strict and not is_plain else None
 
         try:
-            with hiding_numbers():
+            with hiding_numbers(), guarded(step, subject.guards_steps):
                 _, step.points = subject.coverage.trace(
                     self.invoke, call, process, arguments, mistakes=mistakes
                 )

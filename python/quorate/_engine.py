@@ -87,10 +87,11 @@ class _ProgressLine:
         self.width = len(line)
 
 
-def supervise(work: Callable[[], T], engine: _core.Engine) -> T:
+def supervise(work: Callable[[], T], engine: _core.Engine, clean_up: Callable[[], None] | None = None) -> T:
     """Does `work` on another thread, and returns its result or raises its exception.
 
-    If this thread is interrupted meanwhile, as by Ctrl-C, it stops the engine first.
+    If this thread is interrupted meanwhile, as by Ctrl-C, it stops the engine first. It calls
+    `clean_up` at the end, before any other check can begin.
     """
     # The outer check holds the lock, so the inner one would wait for ever.
     if _is_in_handler(sys._getframe()):
@@ -120,6 +121,8 @@ def supervise(work: Callable[[], T], engine: _core.Engine) -> T:
             line.write("")
             if not done.is_set():
                 _interrupt(engine, done)
+            if clean_up:
+                clean_up()
 
     if errors:
         raise errors[0]
@@ -189,7 +192,7 @@ def _as_json(key: str, value: Any) -> Any:
 def verdict_of(subject: Subject | None, work: Callable[[_core.Engine], dict[str, Any]]) -> Verdict:
     """Does `work` on an engine that knows `subject` beside the built-in protocols."""
     engine = _core.Engine(subject)
-    forms = supervise(lambda: work(engine), engine)
+    forms = supervise(lambda: work(engine), engine, subject.close if subject else None)
     return Verdict(**forms, traceback=subject.traceback if subject else None)
 
 

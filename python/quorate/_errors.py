@@ -15,16 +15,30 @@ from types import FrameType
 Place = tuple[str, int]
 """A file and a line of it."""
 
+#: The errors that come from a bug in the code, and not from a fault that it should tolerate.
+BUGS = (AttributeError, NameError, TypeError, AssertionError)
+
+_PACKAGE = os.path.dirname(__file__) + os.sep
+_STANDARD = sysconfig.get_path("stdlib") + os.sep
 _LIBRARIES = (
     "<frozen",
-    os.path.dirname(__file__) + os.sep,
-    *(sysconfig.get_path(name) + os.sep for name in ("stdlib", "purelib", "platlib")),
+    _PACKAGE,
+    _STANDARD,
+    *(sysconfig.get_path(name) + os.sep for name in ("purelib", "platlib")),
 )
 
 
 def is_library(file: str) -> bool:
     """Returns true for a file of Python or of an installed package."""
     return file.startswith(_LIBRARIES)
+
+
+def is_of_python(file: str) -> bool:
+    """Returns true for a file of Python or of this package, but not of another package."""
+    if file.startswith(("<frozen", _PACKAGE)):
+        return not file.endswith("services.py")
+    # The folder of installed packages may be within that of Python's library.
+    return file.startswith(_STANDARD) and "-packages" + os.sep not in file
 
 
 def innermost_place(frame: FrameType | None) -> Place | None:
@@ -83,6 +97,23 @@ class ProtocolError(Error):
         source = linecache.getline(self.filename, self.lineno).strip()
         text = f"{os.path.basename(self.filename)}:{self.lineno}: {self.message}"
         return f"{text}\n    {source}" if source else text
+
+
+class NeedsReplay(ProtocolError):
+    """The state of a process is not plain data, or its code is beyond the compiler.
+
+    A design is then checked by replay (`_replay.py`). For any other class it is a refusal.
+    """
+
+    #: The name of the role whose step has raised it, if a step has.
+    role: str | None = None
+
+
+class NeedsNumbers(NeedsReplay):
+    """Replayed code needs the number of a time, so the check starts again with numbers."""
+
+    #: Whether timers keep to their durations, so that the clock must agree with them.
+    is_timed = False
 
 
 class UnfinishedError(ProtocolError):

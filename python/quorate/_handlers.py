@@ -56,6 +56,7 @@ class Model(NamedTuple):
     merges_retries: bool = False
     is_synchronous: bool = False
     repeatable_requests: int = 0
+    has_many_requests: bool = False
 
 
 #: The state afterwards, the effects, the random choices, and the text of an exception.
@@ -75,7 +76,12 @@ class Handlers(Group):
         oracle: Oracle | None,
         settings: dict[str, Any],
         model: Sequence[Any],
+        replay_bounds: Sequence[int] = (),
     ) -> None:
+        #: The fields of `Bounds` in `_live.py`.
+        self.replay_bounds = tuple(replay_bounds)
+        #: All that the steps of this object depend on, beside their calls, as a text.
+        self.identity = repr((n, f, values, last, settings, tuple(model), self.replay_bounds))
         #: The value of each parameter.
         self.settings = settings
         #: The role of each process. The n processes of the class itself come first.
@@ -221,19 +227,17 @@ class Handlers(Group):
 
     def _dispatch(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> None:
         if not self.subject.has_tasks:
-            self._call_handler(call, process, arguments)
+            self.call_handler(call, process, arguments)
             return
 
         role = self.roles[call.me]
         tasks = Tasks(process, self.subject.programs, call.is_retry)
         process._quorate.tasks = tasks
 
-        # A request is an `on_input`. If a crash may leave one unfinished, it may be made again.
-        may_repeat = self.repeatable_requests > 0 and role.has_waiting_requests
-        repeats_requests = may_repeat and self._may_restart(call.me)
+        repeats_requests = self.repeats_requests(call.me)
         if repeats_requests:
             request = call._replace(handler="on_input")
-            tasks.on_input = lambda given: self._call_handler(request, process, given)
+            tasks.on_input = lambda given: self.call_handler(request, process, given)
 
         with tasks.running():
             # The number of the boot tells a reply to this life from one to an earlier life.
@@ -243,7 +247,7 @@ class Handlers(Group):
             if call.handler == "on_input" and repeats_requests:
                 tasks.accept(arguments)
             elif not tasks.take(call.handler, arguments):
-                result = self._call_handler(call, process, arguments)
+                result = self.call_handler(call, process, arguments)
                 if inspect.iscoroutine(result):
                     name = arguments[0] if call.handler == "action" else call.handler
                     tasks.begin(name, result)
@@ -251,7 +255,12 @@ class Handlers(Group):
             if call.handler == "start" and repeats_requests:
                 tasks.repeat_requests(inspect.iscoroutinefunction(role.cls.on_input))
 
-    def _may_restart(self, me: int) -> bool:
+    def repeats_requests(self, me: int) -> bool:
+        """Returns true if an `on_input` that a crash leaves unfinished is made again."""
+        may_repeat = self.repeatable_requests > 0 and self.roles[me].has_waiting_requests
+        return may_repeat and self.may_restart(me)
+
+    def may_restart(self, me: int) -> bool:
         """Returns true if the fault model of this check lets a process restart."""
         if not self.has_restarts:
             return False
@@ -264,9 +273,9 @@ class Handlers(Group):
 
     def _counts_boots(self, me: int) -> bool:
         """Returns true if a process may wait for replies, and may restart meanwhile."""
-        return self._may_restart(me) and self.subject.coverage.makes_calls(self.roles[me])
+        return self.may_restart(me) and self.subject.coverage.makes_calls(self.roles[me])
 
-    def _call_handler(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> Any:
+    def call_handler(self, call: Call, process: Any, arguments: tuple[Any, ...]) -> Any:
         """Calls the user's method for an event. Returns its coroutine if it is an `async def`."""
         step = process._quorate
         role = self.roles[call.me]

@@ -4,7 +4,8 @@ The engines assume that a handler is a function of its attributes and its argume
 distinct call once, in any order, for all processes. So anything else that a handler can read or
 change could make a verdict false:
 
-- Real clocks, randomness and assignments to globals are *refused* at once, with a `ProtocolError`.
+- Assignments to globals are *refused* at once, with a `ProtocolError`.
+- Real clocks, randomness and `asyncio` raise `NeedsReplay`, unless the class is replayed already.
 - A mutable object that handlers can reach, such as a global list, is *shared*. It may be read. It
   is copied here, so that a change is noticed after the step that makes it.
 
@@ -24,19 +25,21 @@ import enum
 import functools
 import importlib
 import inspect
+import os
 import sys
 import traceback
 import types
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable
-from ._errors import Place, ProtocolError, is_library
+from ._errors import NeedsReplay, Place, ProtocolError, is_library
 from ._objects import has_equality, slots_of
 
 _CHOOSE = "Write self.choose([0, 1]) in a Protocol: both are then searched."
 _CLOCK = "In a Protocol, read the clock with self.now(), and wait with self.set_timer."
 _UNIQUE = "Its result differs from run to run. Use self.me with a counter in the state."
+_WAIT = "Use q.sleep, q.timeout, q.gather, q.until or q.spawn, whose steps are searched."
 _OUTSIDE = "A handler may use only its attributes and its arguments."
 
 #: What to write instead of a module, or of a built-in function.
@@ -46,7 +49,7 @@ _MODULES = {
     "uuid": _UNIQUE,
     **dict.fromkeys(["os", "posix", "nt", "pathlib", "socket", "subprocess"], _OUTSIDE),
     **dict.fromkeys(["threading", "_thread", "multiprocessing"], _OUTSIDE),
-    "asyncio": "Use q.sleep, q.timeout, q.gather, q.until or q.spawn, whose steps are searched.",
+    **dict.fromkeys(["asyncio", "_asyncio"], _WAIT),
     **dict.fromkeys(["ctypes", "gc", "importlib"], _OUTSIDE),
 }
 _BUILTINS = {
@@ -62,6 +65,8 @@ _UNIQUE_TYPES = (type(None), bool, type, enum.Enum)
 _UNTRACED = ("__getattribute__", "__setattr__", "__delattr__", "__getstate__", "__dict__")
 #: It stands for an object on Python's stack that the bytecode does not reveal.
 _UNKNOWN = object()
+#: The methods that betray a library's container.
+_CHANGING = ("__setitem__", "add", "append", "put")
 _KEEP = "Keep it in an attribute of self."
 
 
@@ -132,7 +137,7 @@ def _mentions(code: types.CodeType, name: str) -> bool:
     return name in code.co_names or any(_mentions(inner, name) for inner in nested)
 
 
-def _files_of(classes: tuple[type, ...]) -> set[str]:
+def _files_of(classes: Sequence[type]) -> set[str]:
     """Returns the files of all methods of some classes, but for this package's base classes."""
     files = set()
     for cls in classes:
@@ -151,7 +156,9 @@ class Inspection:
     Raises `ProtocolError` if that could make a verdict false.
     """
 
-    def __init__(self, *classes: type) -> None:
+    def __init__(self, compiled: Sequence[Any], replayed: Sequence[Any] = ()) -> None:
+        """Takes the classes of the processes, and what makes the objects that they serve."""
+        classes = [root for root in (*compiled, *replayed) if hasattr(root, "_quorate")]
         #: The files of the class, which are the user's even if they are installed.
         self.files = _files_of(classes)
         #: The lines that mention each attribute.
@@ -174,6 +181,11 @@ class Inspection:
         self.may_bypass_tracing = False
         #: Whether the code has an `assert` or a `raise`.
         self.can_raise = False
+        #: Whether the code names `asyncio`, or a package that is not a part of Python.
+        self.uses_asyncio = False
+        self.uses_packages = False
+        #: Whether replayed code may tell an object from its copy, by `is` or `id`.
+        self.uses_identity = False
 
         #: Each shared container or namespace, with a shallow copy. Its parts have entries too.
         self._copies: list[tuple[Any, Any, Use]] = []
@@ -181,8 +193,15 @@ class Inspection:
         self._slots: list[tuple[Any, str, Any, Use]] = []
         #: The objects by address. They are kept, so that no address is used again.
         self._visited: dict[int, Any] = {}
-        for cls in classes:
-            self._visit(cls, Use("", cls.__name__, ("", 0)))
+        self._is_replayed = False
+        for root in compiled:
+            self._visit(root, Use("", getattr(root, "__name__", "a role"), ("", 0)))
+        #: The functions that a process may run which is not replayed.
+        self.compiled_functions = list(self.functions)
+
+        self._is_replayed = True
+        for root in replayed:
+            self._visit(root, Use("", getattr(root, "__name__", "a role"), ("", 0)))
 
     def is_own(self, file: str) -> bool:
         """Returns true for a file of the user's code."""
@@ -224,7 +243,8 @@ class Inspection:
                     reached.append(callee)
 
         # Any `async def` may be the one that is found under another name, or a computed one.
-        candidates = self.functions if "spawn" in names else reached
+        starts_tasks = not names.isdisjoint(["spawn", "create_task", "ensure_future"])
+        candidates = self.functions if starts_tasks else reached
         return any(candidate in self.coroutines for candidate in candidates)
 
     def check_shared(self, handler: str) -> None:
@@ -298,17 +318,24 @@ class Inspection:
 
         elif hasattr(thing, "cache_info"):
             code = getattr(inspect.unwrap(thing), "__code__", None)
-            if code and self.is_own(code.co_filename):
+            if self._is_replayed:
+                # If the function is not pure, the replay notices that it does not repeat itself.
+                self._visit(inspect.unwrap(thing), use)
+            elif code and self.is_own(code.co_filename):
                 message = f"The cache of {code.co_name} is state that all processes share."
                 place = (code.co_filename, code.co_firstlineno)
-                raise ProtocolError(f"{message} Remove it: no step is computed twice.", place)
+                raise NeedsReplay(f"{message} Remove it: no step is computed twice.", place)
 
         elif callable(thing) or isinstance(thing, _DESCRIPTORS):
             # A bound method, a property or a partial function leads on to the user's code.
             for name in ("__wrapped__", "__func__", "__self__", "fget", "fset", "func", "args"):
                 self._visit(getattr(thing, name, None), use)
 
-        elif any(hasattr(cls, name) for name in ("__setitem__", "add", "append", "put")):
+        elif thing is os.environ:
+            # No step can change it, because a replay refuses that.
+            return
+
+        elif any(hasattr(cls, name) for name in _CHANGING) or cls.__module__ == "asyncio.locks":
             # It is a library's container, in which a change could not be noticed.
             message = f"{use.name} is one {cls.__name__} for all processes."
             raise ProtocolError(f"{message[0].upper()}{message[1:]} {_KEEP}", use.place)
@@ -348,7 +375,9 @@ class Inspection:
         # A `__hash__` method may call `hash`, as usual.
         for name, advice in _BUILTINS.items():
             if thing is getattr(builtins, name) and use.function != "__hash__":
-                raise ProtocolError(f"{use.function} uses {name}. {advice}", use.place)
+                self.uses_identity = True
+                if not self._is_replayed:
+                    raise NeedsReplay(f"{use.function} uses {name}. {advice}", use.place)
 
         modules: list[Any]
         if isinstance(thing, types.ModuleType):
@@ -364,10 +393,16 @@ class Inspection:
         if "inspect" in modules:
             self.may_bypass_tracing = True
         for module in modules:
+            package = str(module).partition(".")[0]
+            is_of_python = package in sys.stdlib_module_names or package in (__package__, "None")
+            if not is_of_python and not self._is_own_module(str(module)):
+                self.uses_packages = True
+
             forbidden = _forbidden_module(module)
-            if forbidden:
+            self.uses_asyncio |= forbidden in ("asyncio", "_asyncio")
+            if forbidden and not self._is_replayed:
                 message = f"{use.function or use.name} uses {forbidden.lstrip('_')}."
-                raise ProtocolError(f"{message} {_MODULES[forbidden]}", use.place)
+                raise NeedsReplay(f"{message} {_MODULES[forbidden]}", use.place)
 
     def _visit_function(self, function: types.FunctionType, use: Use) -> None:
         """Visits what a function wraps. If it is the user's, visits its defaults and its code."""
@@ -403,7 +438,8 @@ class Inspection:
             operation = instruction.opname
             operand = instruction.argval
             is_outer = "DEREF" in operation and operand in function.__code__.co_freevars
-            _refuse_instruction(name, instruction, is_outer, loaded, place)
+            _refuse_assignment(name, instruction, is_outer, place)
+            self._note_identity(name, instruction, loaded, place)
             if operation == "RAISE_VARARGS":
                 self.can_raise = True
             if isinstance(operand, str) and operand in _UNTRACED:
@@ -432,6 +468,20 @@ class Inspection:
                 loaded = operand
             elif operation != "EXTENDED_ARG":
                 loaded = _UNKNOWN if thing is None else thing
+
+    def _note_identity(
+        self, function: str, instruction: dis.Instruction, loaded: Any, place: Place
+    ) -> None:
+        """Notes an `is` that could tell an object from its copy. `loaded` is its right operand."""
+        # A special method such as `__eq__` may use `is` as a shortcut.
+        is_harmless = isinstance(loaded, _UNIQUE_TYPES) or function.startswith("__")
+        if instruction.opname != "IS_OP" or is_harmless:
+            return
+
+        self.uses_identity = True
+        if not self._is_replayed:
+            message = "A state is copied between steps, so `is` cannot tell its parts apart."
+            raise NeedsReplay(f"{message} Write == or !=.", place)
 
     def _note_attribute(self, instruction: dis.Instruction, receiver: Any, place: Place) -> None:
         """Records an instruction that reads, assigns or deletes an attribute of `receiver`."""
@@ -488,24 +538,14 @@ def _only_names_allowed_class(thing: Any, following: dis.Instruction) -> bool:
     return thing is asyncio and is_attribute and following.argval == "CancelledError"
 
 
-def _refuse_instruction(
-    function: str, instruction: dis.Instruction, is_outer: bool, loaded: Any, place: Place
+def _refuse_assignment(
+    function: str, instruction: dis.Instruction, is_outer: bool, place: Place
 ) -> None:
-    """Refuses an assignment to a variable outside the function, and a comparison by identity.
-
-    `is_outer` says if the operand is an outer variable. `loaded` is the right operand of an `is`.
-    """
+    """Refuses an assignment to a global, or to an outer variable if the operand `is_outer`."""
     operation = instruction.opname
     if operation.startswith(("STORE", "DELETE")) and (is_outer or "GLOBAL" in operation):
         kind = "outer variable" if is_outer else "global"
         raise ProtocolError(f"{function} changes the {kind} {instruction.argval}. {_KEEP}", place)
-
-    # A special method such as `__eq__` may use `is` as a shortcut.
-    if operation == "IS_OP" and not (
-        isinstance(loaded, _UNIQUE_TYPES) or function.startswith("__")
-    ):
-        message = "A state is copied between steps, so `is` cannot tell its parts apart."
-        raise ProtocolError(f"{message} Write == or !=.", place)
 
 
 def closure(function: Any) -> dict[str, Any]:

@@ -26,6 +26,7 @@ from . import _core, _instants, _watched
 from ._ballots import HIDDEN, Ballot, ballot_with_key
 from ._counts import Count, Votes
 from ._values import Process, Value
+from ._virtual import Time
 
 #: The name of an object's class, its content, and whether the object is mutable. Without a name,
 #: the content stands for the object.
@@ -38,8 +39,10 @@ class Unfreezable(Exception):
     """An object cannot be part of a state or of a message."""
 
     def __init__(self, thing: Any) -> None:
+        #: Whether it is a reading of a replayed process's clock, which has no number yet.
+        self.is_time = type(thing) is Time
         #: A phrase for the object, such as "a function", and what to write in its place.
-        self.what, self.advice = _explanation(thing)
+        self.what, self.advice = ("a time", "") if self.is_time else _explanation(thing)
 
 
 def _explanation(thing: Any) -> tuple[str, str]:
@@ -124,7 +127,7 @@ class _Registry:
     def reduce(self, thing: Any, keeps_order: bool) -> Reduced:
         """Takes an object apart, or raises `Unfreezable`. The codec calls it."""
         cls = type(thing)
-        if cls is str and (HIDDEN in thing or _instants.HIDDEN in thing):
+        if cls is Time or (cls is str and (HIDDEN in thing or _instants.HIDDEN in thing)):
             raise Unfreezable(thing)
 
         # A dict of unknown order is being stored where order counts, so the result depends on it.
@@ -301,6 +304,10 @@ def _standard_form(cls: Any) -> Form | None:
             return Form(lambda table: list(table.items()), cls, True)
         case "collections.deque":
             return Form(lambda queue: (list(queue), queue.maxlen), lambda parts: cls(*parts), True)
+        case "datetime.datetime" | "datetime.date" | "datetime.timedelta" | "datetime.timezone":
+            return Form(lambda moment: moment.__reduce__()[1], lambda parts: cls(*parts), False)
+        case "decimal.Decimal" | "uuid.UUID":
+            return Form(lambda value: (str(value),), lambda text: cls(text[0]), False)
         case "fractions.Fraction":
             return Form(cls.as_integer_ratio, lambda ratio: cls(*ratio), False)
         case "types.SimpleNamespace":

@@ -29,6 +29,9 @@ T = TypeVar("T")
 #: The holder of all that is in no attribute, as in `codec.rs`.
 MESSAGES = ""
 
+#: The holder that stands for all, as in `codec.rs`.
+EVERY_HOLDER = "*"
+
 #: If the dicts that one call reads have more orders than this, they keep their order.
 DICT_ORDERS_MAX = 240
 
@@ -167,7 +170,7 @@ class Trials(Generic[T]):
 
             def report(size: int = len(container), is_in_call: bool = True) -> int:
                 # If a holder keeps its order, a dict without one was made of a set.
-                can_keep = cls is dict and holder not in orders.codec.ordered
+                can_keep = cls is dict and orders.codec.ordered.isdisjoint([holder, EVERY_HOLDER])
                 sizes = self.dicts if can_keep else self.sets
                 sizes[position] = max(size, sizes.get(position, 0))
                 self.readers[position] = holder, caller() if is_in_call else None

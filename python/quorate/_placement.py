@@ -37,6 +37,9 @@ _OF_NETWORK = (
     "optional_requests",
     "repeat_requests",
     "recovery_ms",
+    "max_iterations",
+    "max_overlaps",
+    "max_cancellations",
 )
 
 #: The declarations that hold for all processes, and are read only from the checked class.
@@ -84,7 +87,7 @@ def refuse_ignored_declarations(subject: Declaration) -> None:
     inspection = subject.inspection
     never_read = inspection.assigned - inspection.loaded
     for name in sorted(never_read):
-        if name in (*_OF_NETWORK, "restarts"):
+        if name in (*_OF_NETWORK, "restarts") and not name.startswith("max_"):
             message = f"{name} is a declaration, so to assign it in a handler has no effect."
             advice = _advice_for(name, subject.cls)
             raise ProtocolError(f"{message} {advice}", inspection.attributes[name][0])

@@ -20,6 +20,7 @@ import collections
 import copy
 from typing import Any
 
+from . import _diagnosis
 from ._api import Step
 from ._core import Frozen
 from ._driver import Driver
@@ -83,6 +84,12 @@ class PlainRun:
     def repeat(self, driver: Driver, fields: tuple[Any, ...], expected: Result) -> None:
         """Takes the next step, and raises an error if its result differs. `steps.rs` calls it."""
         call = Call(*fields)
+        if driver.roles[call.me].is_replayed:
+            # Its objects are real already. So all that is left to do is to use none of the search.
+            if driver.replayer.step(call, may_use_kept=False)[0] != expected:
+                raise _diagnosis.nondeterministic(driver, call)
+            return
+
         steps = [(call, expected)]
 
         # The engines may leave one state twice, but the first time has used up its object. So

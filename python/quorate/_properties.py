@@ -42,10 +42,11 @@ from ._coverage import Mistakes, as_bytes
 from ._declaration import Declaration, head, listed_names, refuse_coroutine
 from ._diagnosis import hidden_mistake
 from ._driver import Driver
-from ._errors import ProtocolError, caller
+from ._errors import NeedsReplay, ProtocolError, caller
 from ._inspection import returns_value
 from ._instants import Suspended, with_answers
-from ._roles import PREDICATE, RoleClass
+from ._replay import HISTORY, Hidden, Inspector
+from ._roles import PREDICATE, SERVED, RoleClass
 from ._values import Process
 from ._witnesses import count_witnesses
 
@@ -375,6 +376,12 @@ class Property:
         self.reads: list[str] | None = None
         if self.kind != "lemma":
             self.reads = self._watch or sorted(_names_in(list(self._parameters), subject))
+        if self.reads is not None and any(it.factory and it.name in taken for it in subject.roles):
+            self.reads = [*self.reads, SERVED]
+        if self._watch and subject.has_replay:
+            self.reads = [*self._watch, HISTORY]
+        #: While it runs in a class with replayed roles: what gives it their real objects.
+        self._inspector: Inspector | None = None
         #: The attributes that it has asked for, and was not given.
         self._missed: set[str] = set()
 
@@ -486,9 +493,18 @@ class Property:
             attributes = object.__getattribute__(process, "__dict__")
             if DOWN in attributes and name not in attributes and is_volatile(name):
                 raise _Lost(process._quorate.me, name)
-            return object.__getattribute__(process, name)
+            value = object.__getattribute__(process, name)
+            return self._real_object(attributes, name) if type(value) is Hidden else value
 
         return type(cls.__name__, (cls,), {"__getattribute__": get})
+
+    def _real_object(self, attributes: dict[str, Any], name: str) -> Any:
+        """Returns an attribute of a replayed process that is not plain data, by a replay."""
+        if HISTORY not in attributes:
+            self._missed.add(HISTORY)
+            raise _core.OrderObserved
+        assert self._inspector is not None, "only a replayed process has such an attribute"
+        return self._inspector.attribute(attributes[HISTORY], name)
 
     def widen(self) -> bool:
         """Gives it the attributes that it has missed. Returns true if there were any."""
@@ -524,6 +540,8 @@ class Property:
         except Suspended as suspended:
             _, variables, ticks = suspended.args[0][-1]
             return _NOT_TESTED, b"", (variables, ticks)
+        except NeedsReplay as error:
+            self._subject.start_again_for(error)
         finally:
             # After a missed attribute, neither a result nor an exception means anything.
             if self._missed and self._watch:
@@ -569,7 +587,7 @@ class Property:
         changed_views = []
         for me, attributes in enumerate(states):
             for name, value in (attributes or {}).items():
-                if name == DOWN:
+                if name in (DOWN, HISTORY):
                     continue
                 for alternative in _alternatives(value, words):
                     changed_states = list(states)
@@ -593,6 +611,15 @@ class Property:
 
     def _truth(self, driver: Driver, who: int | None, view: Any) -> tuple[Truth, int]:
         """Calls the predicate once, on a thawed view. Returns its truth and its points."""
+        if not self._subject.has_replay:
+            return self._truth_of_view(driver, who, view)
+
+        inspector = Inspector(self._subject.histories, self._method)  # type: ignore[attr-defined]
+        with inspector.activated():
+            self._inspector = inspector
+            return self._truth_of_view(driver, who, view)
+
+    def _truth_of_view(self, driver: Driver, who: int | None, view: Any) -> tuple[Truth, int]:
         states, messages, outputs = view
         if len(messages) > MESSAGES_MAX * len(states) and not self._subject.is_graded:
             message = f"{self._method} gets {len(messages):,} messages, which seem to multiply."
@@ -618,12 +645,12 @@ class Property:
                 assert not self.names_service
                 return _NOT_TESTED, 0
             [given[role.name]] = given[role.name]
-        arguments = [given[name] for name in parameters]
 
         coverage = self._subject.coverage
         mistakes: Mistakes = {}
         with self._subject.refusing_exceptions(self._method):
             try:
+                arguments = [self._argument(name, given[name]) for name in parameters]
                 if self._is_traced:
                     truth, points = coverage.trace(
                         self._call, function, arguments, mistakes=mistakes
@@ -649,6 +676,15 @@ class Property:
         # premise of another predicate that shares the helper.
         foreign_premises = coverage.premises & ~self._premises
         return truth, points & ~coverage.of_handlers & ~foreign_premises
+
+    def _argument(self, name: str, given: Any) -> Any:
+        """Returns an argument of the predicate, with its object in place of a process that serves one."""
+        for role in self._subject.roles:
+            if role.name == name and role.factory is not None:
+                if role.is_single:
+                    return getattr(given, SERVED)
+                return [getattr(process, SERVED) for process in given]
+        return given
 
     def _add_processes(
         self, given: dict[str, Any], driver: Driver, who: int | None, states: Any

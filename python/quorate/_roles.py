@@ -15,14 +15,16 @@ from __future__ import annotations
 import dis
 import inspect
 import re
-from collections.abc import Callable
-from typing import Any, NoReturn, TypeVar
+from collections.abc import Callable, Iterator
+from typing import Any, NoReturn, TypeVar, overload
 
-from ._api import Durable, Protocol, Service
+from ._api import Base, Durable, Protocol, Service
+from ._awaitables import split_arguments
 from ._errors import ProtocolError, QuestionError, caller
 from ._values import Process
 
 T = TypeVar("T")
+S = TypeVar("S", bound=Service)
 
 #: The most processes in one role.
 COUNT_MAX = 16
@@ -34,6 +36,9 @@ VALUES_MAX = 1000
 PREDICATE = re.compile(
     r"(invariant|leads_to|eventually_always|reachable|lemma)s?(?:_(\w+))?|is_final"
 )
+
+#: The attribute in which a service keeps the object that it serves.
+SERVED = "state"
 
 HANDLERS = ("start", "on_input", "on_message", "on_timer", "lies")
 
@@ -88,8 +93,29 @@ class Role(Constant):
         self.size = size
 
 
+def _serving(factory: Callable[[], Any]) -> type[Service]:
+    """Returns a service that makes an object at each boot, and lets others call its methods."""
+
+    def start(self: Service) -> None:
+        setattr(self, SERVED, factory())
+
+    name = getattr(getattr(factory, "func", factory), "__name__", "")
+    members = {"start": start, "_quorate_factory": staticmethod(factory), "__module__": __name__}
+    return type(name if name.isidentifier() else "Service", (Service,), members)
+
+
+# The attribute holds the names of processes. To a type checker, the name of a service is that
+# service, so that an editor completes its methods.
+@overload
+def role(cls: type[S], count: None = None, f: int | None = None, restarts: bool | None = None) -> S: ...  # type: ignore[overload-overlap]
+@overload
+def role(cls: type[S], count: int, f: int | None = None, restarts: bool | None = None) -> tuple[S, ...]: ...  # type: ignore[overload-overlap]
+@overload
+def role(cls: type[Protocol], count: int | None = None, f: int | None = None, restarts: bool | None = None) -> tuple[Process, ...]: ...
+@overload
+def role(cls: Callable[[], Any], count: int | None = None, f: int | None = None, restarts: bool | None = None) -> Any: ...
 def role(
-    cls: type[Protocol],
+    cls: Any,
     count: int | None = None,
     f: int | None = None,
     restarts: bool | None = None,
@@ -103,11 +129,18 @@ def role(
     At most `f` of them crash for good: by default none, or one if their class says
     `faults = "crash"`. They crash and restart if they have durable attributes, or with `restarts`.
 
-    Raises `ProtocolError` unless `cls` is a subclass of `Protocol`, and `count` is 1 to 16.
+    `cls` may also be any other class, or a function without arguments that makes an object, as in
+    `redis = q.role(fakeredis.FakeRedis)`. The role is then a service that makes that object at each
+    boot, and whose public methods are those of the object. A predicate gets the object itself.
+
+    Raises `ProtocolError` if `cls` is none of these, or unless `count` is 1 to 16.
     """
-    if not isinstance(cls, type) or not issubclass(cls, Protocol):
-        message = "q.role needs a subclass of q.Protocol or of q.Service."
-        raise ProtocolError(f"{message} Write q.role(Client, 2).", caller())
+    is_protocol = isinstance(cls, type) and issubclass(cls, Protocol)
+    if not is_protocol:
+        if not callable(cls) or isinstance(cls, Base) or (isinstance(cls, type) and issubclass(cls, Base)):
+            message = "q.role needs a subclass of q.Protocol or of q.Service, or what makes an object."
+            raise ProtocolError(f"{message} Write q.role(Client, 2).", caller())
+        cls = _serving(cls)
 
     # The arguments take precedence over the keywords of the class statement.
     size = dict(cls._quorate_size)
@@ -253,8 +286,36 @@ class RoleClass:
         self.actions = [(key, marked[key]) for key in marked if getattr(cls, key) is not None]
         #: The methods that other processes can call.
         self.methods = _remote_methods(cls, marked)
+        #: What makes the object that it serves, if it serves one.
+        self.factory: Any = getattr(cls, "_quorate_factory", None)
+        if isinstance(self.factory, type):
+            members = (name for name in dir(self.factory) if not name.startswith("_"))
+            self.methods = [name for name in members if callable(getattr(self.factory, name, None))]
+        #: Whether only the object can tell which methods it has.
+        self.has_unknown_methods = self.factory is not None and (
+            not isinstance(self.factory, type) or hasattr(self.factory, "__getattr__")
+        )
+        #: Whether its processes are replayed (`_replay.py`).
+        self.is_replayed = False
         #: Whether any message but a reply would be an error, so that it waits for no other.
         self.takes_only_replies = not issubclass(cls, Service) and not hasattr(cls, "on_message")
+
+    def signed_method(self, name: str) -> Any:
+        """Returns a method whose first parameter is `self`, or `None` if none is known."""
+        if self.factory is None:
+            return getattr(self.cls, name)
+        method = inspect.getattr_static(self.factory, name, None)
+        return method if inspect.isfunction(method) and isinstance(self.factory, type) else None
+
+    def serve(self, process: Any, name: str, arguments: tuple[Any, ...]) -> Any:
+        """Calls a method for another process. Returns its result, or its coroutine."""
+        positional, keywords = split_arguments(arguments)
+        if self.factory is None:
+            return getattr(type(process), name)(process, *positional, **keywords)
+
+        # An iterator, such as the cursor of a database, cannot be sent. Its items can.
+        result = getattr(getattr(process, SERVED), name)(*positional, **keywords)
+        return list(result) if isinstance(result, Iterator) else result
 
     def read_faults(self, faults: str, usual_f: int, most: int) -> None:
         """Sets `restarts` and `f`, which is `usual_f` without a keyword, and at most `most`."""

@@ -7,6 +7,8 @@ Terms:
   may try several of those, and so may make several drivers.
 - A *holder* is an attribute, or the messages. The dicts in it are stored without their order,
   which merges states, until some code turns out to depend on that order (`_order.py`).
+- A role is *replayed* if its state is not plain data, or its code is beyond the compiler of
+  coroutines (`_replay.py`). No role is, until its code turns out to need that.
 
 A check starts again if it finds that it has simplified too much. The drivers of the abandoned
 attempt are then forgotten, because the verdict does not rest on them.
@@ -16,18 +18,30 @@ from __future__ import annotations
 
 import functools
 import hashlib
+import inspect
 import linecache
 import os
 import sys
 import sysconfig
 from collections.abc import Callable
-from typing import Any
+from typing import Any, NoReturn
 
+from . import _core, _virtual
 from ._anonymous import Machine, machine
+from ._api import Protocol
 from ._automaton import automaton
-from ._declaration import Declaration
+from ._declaration import REPLAY_SETTINGS, Declaration, roots_of
 from ._driver import Driver, growth_error
+from ._errors import NeedsNumbers, NeedsReplay, Place, ProtocolError, QuestionError
+from ._inspection import Inspection, instructions
+from ._instants import Clocks
+from ._live import shown
 from ._properties import read_properties
+from ._replay import Histories
+from ._roles import RoleClass
+
+#: The largest value of a bound of a replay.
+REPLAY_BOUND_MAX = 1000
 
 #: If a search is inconclusive and an attribute has had this many counts, that is the reason.
 SUSPICIOUS_COUNTS = 100
@@ -37,7 +51,68 @@ class Subject(Declaration):
     """A declared class with all that runs its code: drivers, properties and the automaton."""
 
     def __init__(self, cls: Any, name: str, overrides: dict[str, Any] | None = None) -> None:
-        super().__init__(cls, name, overrides)
+        #: The roles that are replayed, each with the reason.
+        self._replayed: dict[str, NeedsReplay] = {}
+        #: Those of them whose clock has numbers, each with the reason.
+        self.numeric_roles: dict[str, NeedsNumbers] = {}
+        #: Whether the next attempt needs the class to be read again, because those have changed.
+        self._is_stale = False
+        self.histories = Histories()
+        self._read_with_replay(cls, name, overrides)
+
+    def _read_with_replay(self, cls: Any, name: str, overrides: dict[str, Any] | None) -> None:
+        """Reads the class, and replays one more role whenever its code turns out to need that."""
+        while True:
+            try:
+                self._read(cls, name, overrides)
+                return
+            except NeedsReplay as error:
+                if not self._adapt_to(error):
+                    raise
+
+    def _adapt_to(self, error: NeedsReplay) -> bool:
+        """Changes how the role at fault is run. Returns false if that cannot avoid the error."""
+        roles = (self.members, *self.roles)
+        try:
+            reached = Inspection([], [root for role in roles for root in roots_of(role)])
+        except ProtocolError:
+            return False
+        if not self.may_be_replayed(reached):
+            return False
+
+        if isinstance(error, NeedsNumbers):
+            known = self.numeric_roles.get(str(error.role))
+            if known and (known.is_timed or not error.is_timed):
+                return False
+            self.numeric_roles[str(error.role)] = error
+            return True
+
+        # Before any step has run, the role at fault is the one that reaches the line.
+        candidates = [role for role in roles if role.name not in self._replayed]
+        if error.role is not None:
+            candidates = [role for role in candidates if role.name == error.role]
+        else:
+            candidates.sort(key=lambda role: not _reaches(role, error))
+        if not candidates:
+            return False
+        self._replayed[candidates[0].name] = error
+        return True
+
+    def start_again_for(self, error: NeedsReplay) -> NoReturn:
+        # Several threads may meet the same error before the check has stopped.
+        if not (self._adapt_to(error) or self._is_stale):
+            raise error
+        self._is_stale = True
+        # This makes the check start again, as for a dict. `keep_order` is called before that.
+        raise _core.OrderObserved
+
+    def _read(self, cls: Any, name: str, overrides: dict[str, Any] | None) -> None:
+        """Reads all that depends on which roles are replayed."""
+        super().__init__(cls, name, overrides, self._replayed)
+        self._replay_packages()
+        if self._why_sampled() and self.clocks is None:
+            self.clocks = str(Clocks())
+
         #: Maps the names of the values to the automaton. `automaton.rs` calls it.
         self.automaton = functools.partial(automaton, self) if self.only_counts else None
         #: Makes the machine of a proof for all sizes and ballots. `anonymous.rs` calls it.
@@ -58,11 +133,100 @@ class Subject(Declaration):
         #: The traceback of the exception that the verdict shows.
         self.traceback: str | None = None
 
+    def _replay_packages(self) -> None:
+        """Raises `NeedsReplay` for a served object that a copy of its attributes may not replace."""
+        for role in self.roles:
+            if role.factory is None or role.is_replayed:
+                continue
+            is_class = isinstance(role.factory, type)
+            if is_class and self.inspection.is_own_class(role.factory):
+                continue
+            error = NeedsReplay(f"{role.name} serves an object that may be a library's.")
+            error.role = role.name
+            raise error
+
+    def _why_sampled(self) -> NeedsNumbers | None:
+        """Returns the reason why no search can check the class, if there is one."""
+        return next((error for error in self.numeric_roles.values() if error.is_timed), None)
+
+    def limits_of_replay(self) -> tuple[str | None, str | None]:
+        """Returns why the class is replayed, and why only in random runs. `class.rs` calls it."""
+        replayed = sampled = None
+        for name, error in self._replayed.items():
+            role = next(role for role in (self.members, *self.roles) if role.name == name)
+            place = f" (see {shown(_place_of(error))})" if error.lineno else ""
+            replayed = f"{role.cls.__name__} is checked by replay{place}"
+
+        reason = self._why_sampled()
+        if reason:
+            sampled = f"the code at {shown(_place_of(reason))} needs the number of a clock"
+        return replayed, sampled
+
+    def bounds_met(self) -> list[str]:
+        """Returns a phrase for each bound of a replay that a run has met. `entry.rs` calls it."""
+        # The first driver has the asked model. Later ones may test its assumptions.
+        of_all = [driver.replayer.bounds_met for driver in self.drivers]
+        asked = (self.drivers[0].has_duplicates, self.drivers[0].has_restarts) if of_all else None
+        of_asked = [
+            driver.replayer.bounds_met
+            for driver in self.drivers
+            if (driver.has_duplicates, driver.has_restarts) == asked
+        ]
+        return sorted(set().union(*of_asked) or set().union(*of_all))
+
+    def watched_attributes(self) -> set[str] | None:
+        """Returns the attributes that some predicate reads, or `None` if one may read all."""
+        watched = set()
+        for predicate in self.properties:
+            if predicate.reads is None:
+                return None
+            watched.update(predicate.reads)
+        return watched
+
+    def close(self) -> None:
+        """Ends all that a replay has left running or has replaced, after the check."""
+        self.histories.close()
+        _virtual.uninstall()
+
+    def _replay_bounds(self, settings: list[tuple[str, str]]) -> list[int]:
+        """Returns the values of `REPLAY_SETTINGS`, given the names and the texts of `--set`."""
+        texts = {name: str(getattr(Protocol, name)) for name in REPLAY_SETTINGS}
+        for name, declared, _ in self.replay_settings:
+            texts[name] = dict(settings).get(name, declared)
+
+        for name, text in texts.items():
+            least = int(name == "max_iterations")
+            if not (text.isdecimal() and least <= int(text) <= REPLAY_BOUND_MAX):
+                message = f"{name} can be {least} to {REPLAY_BOUND_MAX}, and not {text}"
+                raise QuestionError(message)
+        if int(texts["max_cancellations"]):
+            self._replay_cancellations()
+        return [int(text) for text in texts.values()]
+
+    def _replay_cancellations(self) -> None:
+        """Makes the check start again unless each role that may be cancelled is replayed."""
+        cancellable = []
+        for role in (self.members, *self.roles):
+            handlers = [getattr(role.cls, name, None) for name in ("on_input", *dict(role.actions))]
+            if any(inspect.iscoroutinefunction(inspect.unwrap(it)) for it in handlers if it):
+                cancellable.append(role)
+        if not cancellable:
+            message = "max_cancellations has no effect, because no on_input and no action"
+            raise ProtocolError(f"{message} is an async def. Remove it.")
+
+        for role in cancellable:
+            if not role.is_replayed:
+                error = NeedsReplay("Only an event loop can cancel a handler at any await.")
+                error.role = role.name
+                self.start_again_for(error)
+
     def driver(
         self, n: int, f: int, values: int, rounds: int | None, settings: Any, model: Any
     ) -> Driver:
         """Makes a driver, and keeps it for the audit in `conclude`. `entry.rs` calls it."""
-        driver = Driver(self, n, f, values, rounds, None, self._parameter_values(settings), model)
+        parameters = self._parameter_values(settings)
+        bounds = self._replay_bounds(settings)
+        driver = Driver(self, n, f, values, rounds, None, parameters, model, bounds)
         self.drivers.append(driver)
         return driver
 
@@ -122,6 +286,15 @@ class Subject(Declaration):
         attributes that it has missed. Returns false if nothing of that is new, so that another
         attempt would fail in the same way. `class.rs` calls it.
         """
+        self.histories.close()
+        self.histories = Histories()
+        if self._is_stale:
+            self._is_stale = False
+            is_fifo = self.is_fifo
+            self._read_with_replay(self.cls, self.name, self._overrides or None)
+            self.is_fifo = is_fifo
+            return True
+
         has_widened = False
         for predicate in self.properties:
             if predicate.widen():
@@ -185,6 +358,43 @@ class Subject(Declaration):
                 notes.append("Traitors sent only what lies() returns.")
             elif self.is_signed:
                 notes.append("Traitors made chains of up to f + 1 signatures.")
+        notes += self._notes_on_replay()
         if self.orders.has_sampled:
             notes.append("Some sets had too many orders to try them all. sorted() gives them one.")
         return notes
+
+    def _notes_on_replay(self) -> list[str]:
+        """Returns what a reader must know to get more from a check by replay."""
+        replayed, sampled = self.limits_of_replay()
+        if sampled:
+            return [
+                f"Only random runs were made, because {sampled}, and a search with time has none. "
+                "Their messages take at most the option delay, or up to 30 times that without "
+                "synchrony."
+            ]
+
+        bounds = self.bounds_met()
+        if not bounds:
+            return []
+        settings = []
+        if any("is busy" in bound for bound in bounds):
+            settings.append("max_overlaps")
+        if any("is busy" not in bound and " values of " not in bound for bound in bounds):
+            settings.append("max_iterations")
+        advice = f" To search further, raise {' or '.join(settings)}." if settings else ""
+        return [f"{replayed}, which cannot cover endless runs.{advice}"]
+
+
+def _place_of(error: ProtocolError) -> Place | None:
+    return (error.filename, error.lineno) if error.filename and error.lineno else None
+
+
+def _reaches(role: RoleClass, error: ProtocolError) -> bool:
+    """Returns true if the code of a role has the line of an error."""
+    place = _place_of(error)
+    for function in Inspection([], roots_of(role)).functions:
+        code = function.__code__
+        lines = [line for _, (_, line) in instructions(code)]
+        if place and code.co_filename == place[0] and code.co_firstlineno <= place[1] <= max(lines):
+            return True
+    return False

@@ -31,7 +31,7 @@ from . import _core, _references
 from ._api import READS_ME, WAITING, Protocol, Step
 from ._awaitables import Awaitable, discard, running
 from ._continuations import Continuation, Frame, Programs
-from ._errors import Cancelled, Error, ProtocolError
+from ._errors import BUGS, Cancelled, Error, NeedsReplay, ProtocolError
 from ._instants import as_data
 from ._objects import Record, Unfreezable
 
@@ -197,6 +197,42 @@ def _due_timer(name: str) -> str:
     return f"{name} goes on"
 
 
+def method_of(step: Step, process: int, name: str) -> Any:
+    """Returns the method that a call names, or `None` if its parameters are not known.
+
+    Raises `AttributeError` if the process has no such method.
+    """
+    step.process(process)  # This raises `ValueError` if there is no such process.
+    role = step.group.roles[process]  # type: ignore[attr-defined]
+    if name in role.methods or role.has_unknown_methods:
+        return role.signed_method(name)
+
+    near = difflib.get_close_matches(name, role.methods, 1)
+    if near:
+        advice = f"Did you mean {near[0]}?"
+    else:
+        advice = "Only the public methods of a q.Service can be called, and no attribute be read"
+    raise AttributeError(f"{role.cls.__name__} has no method {name} for others. {advice}")
+
+
+def finish(process: Any, origin: Origin | None, result: Any, error: BaseException | None) -> None:
+    """Replies to the call that a method has served, if any. Raises `error` unless it is a reply."""
+    step = process._quorate
+    wants_reply = origin is not None and origin.number is not None
+    if error is not None:
+        # An exception of Python or of a library is a bug of a service. As a reply it could go
+        # unnoticed, because a quorum does not need every call. But an object that knows nothing of
+        # Quorate, such as a database, answers with exceptions of any class.
+        is_answer = step.group.subject.inspection.is_own_class(type(error))
+        if step.group.roles[step.me].factory is not None:
+            is_answer |= isinstance(error, Exception) and not isinstance(error, BUGS)
+        if not (wants_reply and is_answer) or isinstance(error, Error | Cancelled):
+            raise error
+
+    if origin and wants_reply:
+        Protocol.send(process, origin.caller, Reply(origin.number, origin.method, result, error))
+
+
 class Tasks:
     """The tasks of one process during one step.
 
@@ -256,7 +292,8 @@ class Tasks:
             if self.unawaited:
                 message = "This is never awaited, so it does nothing."
                 advice = "Write await before it, or q.spawn(...) around a call that needs no reply."
-                self.step.refuse(f"{message} {advice}", self.unawaited[0].place)
+                # A variable may keep it for a later step, which only a replay can follow.
+                self.step.refuse(f"{message} {advice}", self.unawaited[0].place, NeedsReplay)
             resumable = self._schedule()
         except ProtocolError as error:
             self.step.refusal = self.step.refusal or error
@@ -327,19 +364,21 @@ class Tasks:
 
     def method_of(self, process: int, name: str) -> Any:
         """Returns the method that a call names, or raises `AttributeError`."""
-        self.step.process(process)  # This raises `ValueError` if there is no such process.
-        role = self.step.group.roles[process]  # type: ignore[attr-defined]
-        if name in role.methods:
-            return getattr(role.cls, name)
+        return method_of(self.step, process, name)
 
-        near = difflib.get_close_matches(name, role.methods, 1)
-        if near:
-            advice = f"Did you mean {near[0]}?"
-        else:
-            advice = (
-                "Only the public methods of a q.Service can be called, and no attribute be read"
-            )
-        raise AttributeError(f"{role.cls.__name__} has no method {name} for others. {advice}")
+    def note_made(self, awaitable: Awaitable) -> None:
+        """Notes that something is yet to be awaited, which must happen in this step."""
+        self.unawaited.append(awaitable)
+
+    def note_used(self, awaitable: Awaitable) -> bool:
+        """Notes that something is awaited. Returns false if it has been before."""
+        if awaitable not in self.unawaited:
+            return False
+        self.unawaited.remove(awaitable)
+        return True
+
+    def require_engine_clock(self) -> None:
+        """Does nothing, because a compiled handler can keep an instant that has no number."""
 
     def take(self, handler: str, arguments: tuple[Any, ...]) -> bool:
         """Handles an event that is meant for the tasks. Returns false if it is for `handler`."""
@@ -482,7 +521,8 @@ class Tasks:
         """Runs the method that another process calls. An `async def` becomes a task."""
         self.origin = Origin(caller, request.number, request.method)
         try:
-            result = getattr(type(self.process), request.method)(self.process, *request.arguments)
+            role = self.step.group.roles[self.step.me]  # type: ignore[attr-defined]
+            result = role.serve(self.process, request.method, request.arguments)
         except BaseException as error:
             self._finish(None, error)
             return
@@ -493,20 +533,8 @@ class Tasks:
             self._finish(result, None)
 
     def _finish(self, result: Any, error: BaseException | None) -> None:
-        """Ends a task or an atomic method. Only an exception of the user's own class is a reply."""
-        origin = self.origin
-        wants_reply = origin is not None and origin.number is not None
-        if error is not None:
-            # An exception of Python or of a library is a bug of the service. As a reply it could
-            # go unnoticed, because a quorum does not need every call.
-            inspection = self.step.group.subject.inspection  # type: ignore[attr-defined]
-            is_own = inspection.is_own_class(type(error))
-            if not (wants_reply and is_own) or isinstance(error, Error | Cancelled):
-                raise error
-
-        if origin and wants_reply:
-            reply = Reply(origin.number, origin.method, result, error)
-            Protocol.send(self.process, origin.caller, reply)
+        """Ends a task or an atomic method."""
+        finish(self.process, self.origin, result, error)
 
     def _receive(self, sender: Any, reply: Reply) -> None:
         """Gives a reply to the task that waits for it, and resumes that if its wait is over."""
@@ -660,11 +688,12 @@ class Tasks:
                 "A handler can await only its own methods, calls of services, and q.until, "
                 "q.sleep, q.timeout, q.gather and q.quorum.",
                 stack.place(),
+                NeedsReplay,
             )
         awaited.use()
         if awaited.kind == "until" and not stack.is_repeatable():
             message = "Write the condition where it is awaited: await q.until(lambda: ...)."
-            self.step.refuse(message, awaited.place)
+            self.step.refuse(message, awaited.place, NeedsReplay)
 
     def _is_over_at_once(self, awaited: Awaitable) -> bool:
         """Returns true if a wait needs no reply, or if its condition holds already."""
@@ -828,5 +857,5 @@ def unfreezable_variable(
         what = "A value that this line needs" if variable.startswith("_quorate") else variable
         program = programs.by_name[program_name]
         line = (program.code.co_filename, program.places[place].line)
-        return ProtocolError(f"{what} is kept during this wait, and {why}", line)
+        return NeedsReplay(f"{what} is kept during this wait, and {why}", line)
     return None

@@ -23,6 +23,7 @@ use quorate::ballot_certificate::{CertificateFile, Verified};
 use quorate::internal::{Resources, ask_unwatched};
 use quorate::kernel::{Assumption, Timing};
 use quorate::prelude::Max;
+use quorate::question::Bounds;
 use quorate::script::{Event, Lie, Strategy};
 use quorate::trace::{Outcome, Trace};
 use quorate::verdict::{JobOutcome, JobRecord, Note};
@@ -150,7 +151,7 @@ impl Class {
         self.answer(catalogue, question.model.fifo, |catalogue| {
             // The watchdog may abandon the thread, so that gets copies of all that it uses.
             let catalogue = catalogue.clone();
-            let question = question.clone();
+            let question = self.fitted_to_replay(&question)?;
             let resources = Resources::start(&question.budget);
             let ask = move || ask_unwatched(&catalogue, &question);
             // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
@@ -158,6 +159,35 @@ impl Class {
                 watch(|time| resources.is_spent(time), || Python::attach(|py| py.detach(ask)));
             watched.map_err(|stuck| Error::Unfinished(stuck.to_string()))?
         })
+    }
+
+    /// Returns the question as it can be asked of a class that may be replayed. Only an earlier
+    /// attempt may have shown that it is.
+    fn fitted_to_replay(&self, question: &Question) -> quorate::Result<Question> {
+        let facts =
+            Python::attach(|py| self.subject.call_method0(py, "limits_of_replay")?.extract(py));
+        let (why_replayed, why_sampled): (Option<String>, Option<String>) =
+            facts.map_err(|error: PyErr| Error::Defect(error.to_string()))?;
+
+        if let Some(why) = why_replayed
+            && (question.files.checkpoint.is_some() || question.files.hosts.is_some())
+        {
+            let text =
+                "its states cannot be saved or shared: leave out the checkpoint and the hosts";
+            return Err(Error::question(format!("{why}, so {text}")));
+        }
+
+        let mut fitted = question.clone();
+        if let Some(why) = why_sampled
+            && question.method == Method::Check
+        {
+            if question.bounds != Bounds::default() {
+                let text = "only random runs can check it, and those keep to no bounds";
+                return Err(Error::question(format!("{why}, so {text}: leave the bounds out")));
+            }
+            fitted.search.guided.get_or_insert(100);
+        }
+        Ok(fitted)
     }
 
     /// Repeats a saved run, and returns what [`Self::ask`] does.

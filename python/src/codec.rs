@@ -33,6 +33,9 @@ create_exception!(
 /// The holder of all that is in no attribute, such as a message. See `_order.py`.
 pub(crate) const MESSAGES: &str = "";
 
+/// The holder that stands for all, as in `_order.py`.
+const EVERY_HOLDER: &str = "*";
+
 /// Returns true if a text has the `HIDDEN` of `_ballots.py` or of `_instants.py`, which a handler
 /// gets in the place of a number.
 fn hides_number(text: &str) -> bool {
@@ -132,14 +135,17 @@ struct Freezer<'c, 'py> {
     visited: Vec<Bound<'py, PyAny>>,
     /// Whether the dicts of the present holder keep their order.
     keeps_order: bool,
+    keeps_every_order: bool,
 }
 
 impl<'c, 'py> Freezer<'c, 'py> {
     fn new(py: Python<'py>, codec: &'c Codec, is_state: bool) -> PyResult<Self> {
         // Whatever is outside of every attribute belongs to the messages.
-        let keeps_order = codec.ordered.bind(py).contains(MESSAGES)?;
+        let ordered = codec.ordered.bind(py);
+        let keeps_every_order = ordered.contains(intern!(py, EVERY_HOLDER))?;
+        let keeps_order = keeps_every_order || ordered.contains(MESSAGES)?;
         let seen = if is_state { Some(FxHashSet::default()) } else { None };
-        Ok(Self { codec, seen, visited: Vec::new(), keeps_order })
+        Ok(Self { codec, seen, visited: Vec::new(), keeps_order, keeps_every_order })
     }
 
     /// Freezes attributes by name. Each of them is the holder of the dicts within it.
@@ -147,7 +153,8 @@ impl<'c, 'py> Freezer<'c, 'py> {
         let outer_keeps_order = self.keeps_order;
         let mut children = Vec::new();
         for (name, value) in record {
-            self.keeps_order = self.codec.ordered.bind(record.py()).contains(&name)?;
+            self.keeps_order =
+                self.keeps_every_order || self.codec.ordered.bind(record.py()).contains(&name)?;
             children.push(self.freeze(&name, depth + 1)?);
             children.push(self.freeze(&value, depth + 1)?);
         }

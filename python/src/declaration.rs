@@ -62,6 +62,10 @@ pub(crate) struct Declaration {
     pub(crate) has_own_lies: bool,
     /// Whether some class has a handler that waits, or a method that can be called.
     pub(crate) has_tasks: bool,
+    /// Whether some class is replayed on an event loop (`_replay.py`).
+    pub(crate) has_replay: bool,
+    /// The name and the default of each setting of a replay, with what it means.
+    replay_settings: Vec<(String, String, String)>,
     /// Whether a check may try smaller cases. It is false once the class has been refused in one.
     pub(crate) has_smaller_cases: bool,
     /// Whether some class has methods that other processes can call.
@@ -252,6 +256,10 @@ impl Declaration {
                 values: if self.repeat_requests { &["1", "0"] } else { &["0", "1"] },
                 text: "whether a request that a crash leaves unfinished is made again",
             });
+        }
+        for (key, default, text) in &self.replay_settings {
+            let values = vec![leak(default)].leak();
+            parameters.push(Parameter { key: leak(key), values, text: leak(text) });
         }
         parameters.leak()
     }

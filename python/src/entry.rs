@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate::CatalogueEntry;
-use quorate::internal::REPEAT_REQUESTS;
+use quorate::internal::{OwnBounds, REPEAT_REQUESTS};
 use quorate::kernel::{Problem, Requirement, Setup, Value};
 use quorate::problems::{
     AtomicCommitment, Consensus, CoordinatedAttack, FailureDetection, Generals,
@@ -37,6 +37,9 @@ const HANDLER_COST: u64 = 16;
 /// The same if handlers wait. Each new step is then a call, which restores and saves their stacks.
 const WAITING_HANDLER_COST: u64 = 64;
 
+/// The same if handlers are replayed. Most new steps then repeat all earlier ones of their process.
+const REPLAYED_HANDLER_COST: u64 = 256;
+
 /// A class and the session in which it is examined.
 #[derive(Clone)]
 struct Subject {
@@ -45,8 +48,9 @@ struct Subject {
 }
 
 /// The fields of a `Model` of `_handlers.py`: whether links duplicate, processes restart, retries
-/// are merged and timing is synchronous, and the number of requests that may be made again.
-type Model = (bool, bool, bool, bool, u64);
+/// are merged and timing is synchronous, the number of requests that may be made again, and whether
+/// a replayed process gets several requests.
+type Model = (bool, bool, bool, bool, u64, bool);
 
 /// Returns what the handlers of a class must know of the fault model of a setup.
 fn model_of(declaration: &Declaration, setup: &Setup) -> Result<Model, String> {
@@ -55,12 +59,13 @@ fn model_of(declaration: &Declaration, setup: &Setup) -> Result<Model, String> {
 
     // Only handlers that wait depend on the model. Other classes share their steps among models.
     if !declaration.has_tasks {
-        return Ok((false, false, false, false, 0));
+        return Ok((false, false, false, false, 0, false));
     }
 
     let merges_retries = setup.duplicates && setup.asynchronous;
     let repeatable = if repeats && setup.restarts { requests } else { 0 };
-    Ok((setup.duplicates, setup.restarts, merges_retries, setup.synchronous, repeatable))
+    let has_many = declaration.has_replay && requests > 1;
+    Ok((setup.duplicates, setup.restarts, merges_retries, setup.synchronous, repeatable, has_many))
 }
 
 /// Returns the function that configures a class. `finish` gets the table and the number of rounds.
@@ -153,6 +158,7 @@ pub(crate) fn entry(
     let properties = subject.getattr("properties")?.extract()?;
     let extract: Option<Py<PyAny>> = subject.getattr("automaton")?.extract()?;
     let anonymous: Option<Py<PyAny>> = subject.getattr("anonymous")?.extract()?;
+    let bounds_met = subject.getattr("bounds_met")?.unbind();
     let declaration: Arc<Declaration> = Arc::new(subject.extract()?);
     let subject = Subject { session: Arc::clone(session), declaration: Arc::clone(&declaration) };
 
@@ -179,6 +185,13 @@ pub(crate) fn entry(
     entry.code.no_panic = Requirement::no_exception;
     entry.capabilities.handler_cost =
         if declaration.has_tasks { WAITING_HANDLER_COST } else { HANDLER_COST };
+    if declaration.has_replay {
+        entry.capabilities.handler_cost = REPLAYED_HANDLER_COST;
+        entry.own_bounds = Some(OwnBounds(Arc::new(move || {
+            let phrases = Python::attach(|py| bounds_met.call0(py)?.extract(py));
+            phrases.expect("`Subject.bounds_met` only sorts some strings")
+        })));
+    }
     entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));
     entry.code.anonymous = anonymous.map(|make| anonymous_code(Arc::clone(session), make));

@@ -13,6 +13,7 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use quorate::internal::ROUND_BEYOND_BOUNDS;
 use quorate::kernel::{
     Action, Ballot, ByzantineContext, Context, Domain, Fairness, Figure, Footprint, Group, Lemma,
     LieSpace, Process, Protocol, Request, Setup, Snapshot, Value, Variable, engine,
@@ -42,6 +43,12 @@ const ACTION: &str = "#action";
 /// The attribute that names the actions by which waiting handlers go on, as in `_tasks.py`.
 const RESUMABLE: &str = "(resumable)";
 
+/// The attribute that names the actions which may never be taken, as in `_replay.py`.
+const OPTIONAL: &str = "(optional)";
+
+/// The attribute of a replayed process that has left the bounds of a search, as in `_replay.py`.
+const BEYOND_BOUNDS: &str = "(beyond bounds)";
+
 /// The attributes with what each handler waits for, and with the calls that have timed out.
 const WAITING: &str = "(waiting)";
 const ABANDONED: &str = "(abandoned)";
@@ -59,7 +66,7 @@ fn open_calls(state: &Tree) -> usize {
 /// Returns the attribute `round`, or 0 if there is none that is a number.
 fn round_of(state: &[Tree; 2]) -> u32 {
     let round = state.iter().find_map(|part| part.attribute("round")).and_then(Tree::number);
-    round.map_or(0, |round| round.clamp(0, u32::MAX.into()) as u32)
+    round.map_or(0, |round| round.clamp(0, (ROUND_BEYOND_BOUNDS - 1).into()) as u32)
 }
 
 /// Returns the round to report after a handler, given the one `reported` before it.
@@ -68,6 +75,10 @@ fn round_of(state: &[Tree; 2]) -> u32 {
 /// the next round at once, and that decision must be judged. So only a step that has begun beyond
 /// the bound reports that. The messages of a process to itself belong to the step that sent them.
 fn reported_round(reported: u32, call: &Call, step: &Step, bound: Option<u16>) -> u32 {
+    if step.state[0].attribute(BEYOND_BOUNDS).is_some() {
+        return ROUND_BEYOND_BOUNDS;
+    }
+
     let after = round_of(&step.state);
     let Some(bound) = bound.map(u32::from) else { return after };
     if reported > bound {
@@ -299,9 +310,9 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
         }
 
         // A handler that waits for a condition goes on in the end, if the condition stays true.
-        if let Some(resumable) = self.0.attribute(RESUMABLE) {
-            for name in resumable.children() {
-                offer(name.text(), Fairness::Weak);
+        for (attribute, fairness) in [(RESUMABLE, Fairness::Weak), (OPTIONAL, Fairness::Unfair)] {
+            for name in self.0.attribute(attribute).map_or(&[][..], Tree::children) {
+                offer(name.text(), fairness);
             }
         }
         enabled

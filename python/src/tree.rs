@@ -573,6 +573,13 @@ fn object_term(class: &Tree, content: &Tree, form: Form) -> Term {
 }
 
 impl Tree {
+    /// Returns the name and the value of a `Keyword` of `_awaitables.py`, if this is one.
+    fn keyword(&self) -> Option<(&str, &Self)> {
+        let [Self::Class(class), content] = self.children() else { return None };
+        let [name, value] = content.children() else { return None };
+        (class.key == "(keyword)").then(|| (name.text(), value))
+    }
+
     /// Writes a `Request` of `_tasks.py` as `get(x)`, and its `Reply` as `get returns 1`.
     fn call_term(&self) -> Option<Term> {
         let [Self::Class(class), content] = self.children() else { return None };
@@ -587,7 +594,12 @@ impl Tree {
                     if index > 0 {
                         parts.push(words(", "));
                     }
-                    parts.push(shown(argument));
+                    match argument.keyword() {
+                        Some((name, value)) => {
+                            parts.extend([words(name), words("="), shown(value)])
+                        }
+                        None => parts.push(shown(argument)),
+                    }
                 }
                 parts.push(words(")"));
                 parts

@@ -68,8 +68,21 @@ pub struct CatalogueEntry {
     /// What the protocol declares about the services that it calls, beyond what real ones promise.
     /// Each is a clause, which a clean verdict lists among its assumptions.
     pub guarantees: Arc<[String]>,
+    /// For a protocol whose own code bounds its runs: which of those bounds the runs have met.
+    pub own_bounds: Option<OwnBounds>,
     /// What the protocol's code can do, and how far it is trusted.
     pub capabilities: Capabilities,
+}
+
+/// A function that returns a phrase for each bound that a run has met so far, such as `3 iterations
+/// of the loop at app.py:12`.
+#[derive(Clone)]
+pub struct OwnBounds(pub Arc<dyn Fn() -> Vec<String> + Send + Sync>);
+
+impl std::fmt::Debug for OwnBounds {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("OwnBounds")
+    }
 }
 
 /// A point in the code of an interpreted protocol that a run can cover.
@@ -103,6 +116,11 @@ pub enum CodePoint {
 }
 
 impl CatalogueEntry {
+    /// Returns a phrase for each bound of the protocol's own code that a run has met so far.
+    pub fn own_bounds_met(&self) -> Vec<String> {
+        self.own_bounds.as_ref().map_or_else(Vec::new, |bounds| bounds.0())
+    }
+
     /// Creates the catalogue entry of a message-passing protocol from its description and
     /// configuration function.
     pub fn of<P: Protocol>(
@@ -155,6 +173,7 @@ impl CatalogueEntry {
             properties: Vec::new(),
             code_points: Arc::default(),
             guarantees: Arc::default(),
+            own_bounds: None,
             capabilities: Capabilities::USER,
         }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use quorate_checker::network::ROUND_BEYOND_BOUNDS;
 use quorate_kernel::{Faults, Links, Process, ProcessSet, TimeBound, Timing, Value};
 use quorate_simulator::TypeErasedInstance;
 use quorate_simulator::semantics::SystemModel;
@@ -333,7 +334,7 @@ impl<'a> System<'a> {
         successors: &mut Vec<Successor>,
     ) {
         let who = branch.process;
-        if self.bounds.rounds.is_some_and(|last| outcome.round > last.into()) {
+        if outcome.round > self.bounds.rounds.map_or(ROUND_BEYOND_BOUNDS - 1, u32::from) {
             self.cuts_off_rounds = true;
             return;
         }

@@ -164,6 +164,11 @@ impl NetworkRunner<'_> {
         }
         if !found.cuts_off_rounds {
             scope.limits.name(Limit::Rounds, None);
+        } else if !self.experiment.own_bounds_met().is_empty() {
+            scope.limits.set(Limit::Code, 0);
+        } else {
+            // A bound that has ended a run and has no known number counts as 0.
+            scope.limits.set_default(Limit::Rounds, 0);
         }
         scope
     }

@@ -118,9 +118,13 @@ impl NetworkRunner<'_> {
         let limits_retries = found.saturation.is_some_and(|stats| stats.limits_retries);
         let last_round = searched.rounds.and_then(|last| u16::try_from(last).ok());
         let entries = self.experiment.scope.limits.count(Limit::Entries);
+        // A step beyond the bounds of the code is cut off like one beyond the last round.
+        let is_cut_by_code = found.cut_off.rounds && !self.experiment.own_bounds_met().is_empty();
+        let is_cut_by_rounds = found.cut_off.rounds && (last_round.is_some() || !is_cut_by_code);
         let on_length = [
             (Limit::Timeouts, counts_timeouts, searched.timeouts_max.map(u16::from)),
-            (Limit::Rounds, found.cut_off.rounds, last_round),
+            (Limit::Rounds, is_cut_by_rounds, last_round),
+            (Limit::Code, is_cut_by_code, None),
             (Limit::Entries, found.cut_off.entries, entries),
             (Limit::Retries, limits_retries, searched.retries.map(u16::from)),
             (Limit::Tosses, found.cut_off.tosses, Some(LAST_TOSS)),

@@ -219,7 +219,9 @@ fn is_repeated(proof: &Proof<'_>, ledger: &Ledger) -> bool {
     let findings = ledger.evidence.iter().filter_map(|found| found.finding(proof.required.name));
     findings.filter_map(Finding::covered_scope).any(|tested| {
         let is_as_wide = |limit: Limit| tested.limit(limit) >= proof.covered.limit(limit);
-        tested.incomplete.is_empty() && Limit::ALL.into_iter().all(is_as_wide)
+        // The bounds of the code have no number, so nothing says that they have cut the same runs.
+        let is_cut_by_code = tested.limits.named(Limit::Code).is_some();
+        !is_cut_by_code && tested.incomplete.is_empty() && Limit::ALL.into_iter().all(is_as_wide)
     })
 }
 

@@ -42,10 +42,13 @@ pub enum Limit {
     Retries,
     /// The number of the last toss of a common coin.
     Tosses,
+    /// What the protocol's own code bounds, such as the loops of code that is replayed. The number
+    /// is always 0: no step goes beyond those bounds.
+    Code,
 }
 
 impl Limit {
-    pub(crate) const ALL: [Self; 9] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::Crashes,
         Self::Restarts,
         Self::Lies,
@@ -55,6 +58,7 @@ impl Limit {
         Self::Entries,
         Self::Retries,
         Self::Tosses,
+        Self::Code,
     ];
 
     /// Returns the name of the limit in JSON. If a question can set the limit, this is its key.
@@ -69,6 +73,7 @@ impl Limit {
             Self::Entries => "max-entries",
             Self::Retries => "max-retries",
             Self::Tosses => "max-tosses",
+            Self::Code => "code",
         }
     }
 
@@ -87,6 +92,7 @@ impl Limit {
             Self::Entries => counted("entry", "entries") + " in a log",
             Self::Retries => counted("client retry", "client retries") + " after a crash",
             Self::Tosses => format!("toss {most} of the coin"),
+            Self::Code => "the bounds of the code".into(),
         }
     }
 }
@@ -170,7 +176,7 @@ fn read_key(question: &Question, limit: Limit) -> Option<Max<u16>> {
         Limit::Timeouts => bounds.max_timeouts.map(wide),
         Limit::Rounds => question.subject.rounds,
         Limit::Entries => bounds.max_entries.map(Max::Count),
-        Limit::Retries | Limit::Tosses => None,
+        Limit::Retries | Limit::Tosses | Limit::Code => None,
     }
 }
 
@@ -188,6 +194,6 @@ fn write_key(question: &mut Question, limit: Limit, bound: Option<Max<u16>>) {
         Limit::Timeouts => bounds.max_timeouts = bound.map(narrow),
         Limit::Rounds => question.subject.rounds = bound,
         Limit::Entries => bounds.max_entries = bound.and_then(Max::count),
-        Limit::Retries | Limit::Tosses => {}
+        Limit::Retries | Limit::Tosses | Limit::Code => {}
     }
 }

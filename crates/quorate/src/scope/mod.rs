@@ -226,6 +226,7 @@ impl Scope {
 
         limits.set_default(Limit::Timeouts, 0);
         limits.set_default(Limit::Retries, 0);
+        limits.set_default(Limit::Code, 0);
         if self.limits.names_endless_runs() {
             limits.set_default(Limit::Rounds, 0);
         }

@@ -158,6 +158,7 @@ fn bounds_in(asked: &Experiment, covered: &Scope, has_gst: bool) -> Vec<Bound> {
     for gap in covered.gaps(&asked.scope.unrestricted()) {
         let is_before_gst = has_gst && matches!(gap, Gap::Limit(Limit::Timeouts, _));
         let phrase = match &gap {
+            Gap::Limit(Limit::Code, _) => asked.own_bounds_met().join(", "),
             Gap::Limit(limit, most) if is_before_gst => limit.phrase(*most) + " before GST",
             Gap::Limit(limit, most) => limit.phrase(*most),
             Gap::Inputs(inputs) => format!("the inputs {}", asked.input_names(inputs).join(",")),

@@ -42,7 +42,7 @@ pub use self::question::findings::{
 pub use self::question::run::{MessagePassingRun, RunEvent, RunStep, STEP_TICKS, StepEffects};
 pub use self::question::scope::{
     ANY, Durations, InitialConfig, LOSSES_MAX, NetworkQuestion, PROCESSES_MAX, PersistentSets,
-    RequestQueue, SearchScope, TIMER_RATIO_GROUP_MAX, TIMER_RATIO_MAX,
+    ROUND_BEYOND_BOUNDS, RequestQueue, SearchScope, TIMER_RATIO_GROUP_MAX, TIMER_RATIO_MAX,
 };
 pub use self::question::symmetry::SymmetryClasses;
 pub use self::question::termination::{

@@ -121,7 +121,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             ObservableEvent::Crashed | ObservableEvent::Restarted => true,
         };
         outcome.tosses_coin
-            || scope.rounds.is_some_and(|last| self.infos[outcome.next as usize].round > last)
+            || !scope.admits_round(self.infos[outcome.next as usize].round)
             || self.entries_of(outcome.entry).iter().any(is_seen)
     }
 

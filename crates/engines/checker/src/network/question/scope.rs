@@ -148,7 +148,18 @@ pub const ANY: u8 = u8::MAX;
 /// The largest supported bound on the number of lost messages.
 pub const LOSSES_MAX: u8 = 63;
 
+/// The round that a process reports once it has left the bounds that its own code sets. Every
+/// search cuts off a step into such a state, even if it has no bound on rounds. Random runs go on.
+///
+/// An interpreter uses it for code whose states never recur (decision 0082).
+pub const ROUND_BEYOND_BOUNDS: u32 = 1 << 31;
+
 impl SearchScope {
+    /// Returns true if a search may take a step into a state with this round.
+    pub(crate) fn admits_round(&self, round: u32) -> bool {
+        round <= self.rounds.unwrap_or(ROUND_BEYOND_BOUNDS - 1)
+    }
+
     /// Returns true if a crash is indistinguishable from taking no more steps: no process restarts,
     /// and a crashed process's messages need not arrive.
     pub fn crash_is_silence(&self) -> bool {

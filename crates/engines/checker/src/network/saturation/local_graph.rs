@@ -437,7 +437,7 @@ impl<'q> LocalGraph<'q> {
     /// Returns true if a local state of the interner keeps to the bound on rounds.
     pub(super) fn is_within_rounds(&self, state: u32) -> bool {
         let round = self.interner.infos[state as usize].round;
-        self.interner.question.scope.rounds.is_none_or(|max| round <= max)
+        self.interner.question.scope.admits_round(round)
     }
 
     /// Returns the node after a transition, and its items: messages, tosses, input and facts.

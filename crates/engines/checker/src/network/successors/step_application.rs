@@ -41,7 +41,7 @@ impl SuccessorGenerator<'_> {
         let TransitionEffects { entry, crashed, fired_rules, .. } = *effects;
         let before = self.tables.state_hash(state.words[usize::from(process)]);
         let mut change = self.tables.state_hash(known.next).wrapping_sub(before);
-        let is_beyond = self.tables.round(known.next) > self.scope.rounds.unwrap_or(u32::MAX);
+        let is_beyond = !self.scope.admits_round(self.tables.round(known.next));
         let (header, start) = (self.base.header, self.edits.len() as u32);
         let mut delta = StateDelta { process, local_state: known.next, header, edits: (start, 0) };
         // Most deliveries and requests leave the coins and the counts of events unchanged.

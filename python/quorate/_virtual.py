@@ -1,0 +1,556 @@
+"""Gives ordinary code a virtual clock and virtual chance, and keeps it away from the outside.
+
+While a check has `installed` them, *stand-ins* take the place of functions such as `time.time` and
+`os.urandom`, wherever a module, a class, a closure or a default argument refers to one. A stand-in
+asks the *world* of its thread, which belongs to the process that is taking a step. On a thread
+without a world, and while a module is being imported, it calls the real function.
+
+Sockets, threads, subprocesses and writes to files are refused before they take effect. That guards
+against accidents, and is no sandbox: an extension in C can do what it likes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import concurrent.futures
+import contextlib
+import ctypes
+import datetime
+import functools
+import gc
+import logging
+import os
+import random
+import socket
+import sys
+import threading
+import time
+import types
+import uuid
+import warnings
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, NoReturn
+
+#: What `time.time()` and `time.monotonic()` return at the first boot, in seconds.
+WALL_START = 1_800_000_000
+MONOTONIC_START = 1_000_000
+
+#: A random integer with at most so many values is tried with each of them.
+VALUES_TRIED_MAX = 16
+
+#: A random integer with at least so many values is taken for an id, which no other draw repeats.
+VALUES_OF_ID = 2**31
+
+#: What `random.random()` returns in a search. Some distributions take the logarithm of 0.
+_FRACTIONS = (0.001, 0.999)
+
+_USE_SERVICE = "Give the code a stand-in for what it talks to, with q.role."
+
+#: The events of `sys.audit` that would reach the outside, each with what it does.
+_OUTSIDE = {
+    **dict.fromkeys(
+        ["socket.connect", "socket.bind", "socket.sendto", "socket.sendmsg", "socket.getaddrinfo"],
+        "uses a real socket",
+    ),
+    **dict.fromkeys(["socket.gethostbyname", "socket.gethostbyaddr"], "uses a real socket"),
+    **dict.fromkeys(
+        ["_thread.start_new_thread", "_thread.start_joinable_thread"], "starts a thread"
+    ),
+    **dict.fromkeys(
+        ["subprocess.Popen", "os.system", "os.fork", "os.forkpty", "os.exec", "os.posix_spawn"],
+        "starts a subprocess",
+    ),
+    **dict.fromkeys(["os.kill", "os.killpg"], "sends a signal"),
+    **dict.fromkeys(
+        ["os.remove", "os.rename", "os.mkdir", "os.rmdir", "os.link", "os.symlink", "os.truncate"],
+        "changes a real file",
+    ),
+    **dict.fromkeys(["os.chmod", "os.chown", "os.utime"], "changes a real file"),
+    **dict.fromkeys(["os.putenv", "os.unsetenv", "os.chdir"], "changes what all processes share"),
+    "builtins.input": "reads from the terminal",
+}
+
+_ADVICE = {
+    "starts a thread": "A check cannot order threads, so call the function directly.",
+    "changes a real file": f"Keep the data in a q.durable attribute. Or: {_USE_SERVICE}",
+    "changes what all processes share": "Do that before the check.",
+}
+
+_WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
+
+
+class World:
+    """What the code of one process gets in place of the clock, of chance and of the outside."""
+
+    def seconds(self, start: int) -> Any:
+        """Reads a clock that has shown `start` at the first boot. It returns a float or a `Time`."""
+        raise NotImplementedError
+
+    def need_numbers(self) -> NoReturn:
+        """Says that code needs the number of a `Time`."""
+        raise NotImplementedError
+
+    def choose(self, options: Sequence[Any], others: Sequence[Any] = ()) -> Any:
+        """Returns a random one of `options`, or in a random run perhaps one of the `others`."""
+        raise NotImplementedError
+
+    def unique_bytes(self, count: int) -> bytes:
+        """Returns bytes that look random, and that no other call in this run returns."""
+        raise NotImplementedError
+
+    def process_id(self) -> int:
+        """Returns the result of `os.getpid()`, by which libraries tell their instances apart."""
+        raise NotImplementedError
+
+    def seeded(self) -> set[random.Random]:
+        """Returns the generators to which this process has given a seed. Those are not virtual."""
+        raise NotImplementedError
+
+    def forget_coroutine(self, coroutine: Any) -> None:
+        """Says that a coroutine is dropped without ever having been awaited."""
+
+    def refuse(self, message: str) -> NoReturn:
+        """Ends the check with an error that names the running line."""
+        raise NotImplementedError
+
+
+class _Thread(threading.local):
+    world: World | None = None
+
+
+_thread = _Thread()
+
+
+def enter(world: World | None) -> World | None:
+    """Gives this thread a world, and returns the one that it had."""
+    outer = _thread.world
+    _thread.world = world
+    return outer
+
+
+def _world() -> World | None:
+    """Returns the world of the running code, or `None` if that is to get the real things.
+
+    A module is imported only once, so what it does then must not be a part of any step.
+    """
+    if _thread.world is None:
+        return None
+    frame: types.FrameType | None = sys._getframe()
+    while frame is not None:
+        if frame.f_code.co_filename.startswith("<frozen importlib"):
+            return None
+        frame = frame.f_back
+    return _thread.world
+
+
+class Time:
+    """A reading of a clock that has no number, because its process has never needed one.
+
+    Most code reads the clock only to set a timeout, or for its statistics. A search then need not
+    try any values. Readings of one `moment` differ by known `seconds`, so they can be subtracted and
+    compared. Any other use tells the world, and the check starts again with numbers.
+    """
+
+    __slots__ = ("moment", "seconds", "world")
+
+    def __init__(self, world: World, moment: int | None, seconds: float) -> None:
+        self.world = world
+        #: The event during which it was read, or `None` for a number that nobody knows.
+        self.moment = moment
+        self.seconds = seconds
+
+    def _need_number(self, *_: Any) -> NoReturn:
+        self.world.need_numbers()
+
+    def __add__(self, other: Any) -> Time:
+        if type(other) is Time:
+            return Time(self.world, None, 0)
+        if not isinstance(other, int | float):
+            self._need_number()
+        return Time(self.world, self.moment, self.seconds + other)
+
+    __radd__ = __add__
+
+    def __sub__(self, other: Any) -> Any:
+        if type(other) is not Time:
+            return self + -other
+        if self.moment is not None and self.moment == other.moment:
+            return self.seconds - other.seconds
+        return Time(self.world, None, 0)
+
+    def _unknown(self, *_: Any) -> Time:
+        return Time(self.world, None, 0)
+
+    __rsub__ = __mul__ = __rmul__ = __truediv__ = __neg__ = __abs__ = _unknown
+
+    def _lead(self, other: Any) -> float:
+        """Returns by how many seconds it is later than `other`."""
+        difference = self - other
+        if type(difference) is Time:
+            self._need_number()
+        return float(difference)
+
+    def __lt__(self, other: Any) -> bool:
+        return self._lead(other) < 0
+
+    def __le__(self, other: Any) -> bool:
+        return self._lead(other) <= 0
+
+    def __gt__(self, other: Any) -> bool:
+        return self._lead(other) > 0
+
+    def __ge__(self, other: Any) -> bool:
+        return self._lead(other) >= 0
+
+    def __eq__(self, other: object) -> bool:
+        return other is not None and self._lead(other) == 0
+
+    def __bool__(self) -> bool:
+        # No clock shows 0, but the time between two readings may be 0.
+        if self.moment is None:
+            self._need_number()
+        return True
+
+    def __copy__(self, *_: Any) -> Time:
+        return self
+
+    __deepcopy__ = __copy__
+
+    __float__ = __int__ = __index__ = __round__ = __trunc__ = __floor__ = __ceil__ = _need_number
+    __rtruediv__ = __floordiv__ = __rfloordiv__ = __mod__ = __rmod__ = __divmod__ = _need_number
+    __pow__ = __rpow__ = __pos__ = __lshift__ = __rshift__ = __and__ = __or__ = _need_number
+    __hash__ = __repr__ = __str__ = __format__ = __reduce_ex__ = __getattr__ = _need_number
+    # `isinstance` asks for this if the type is not the one that it looks for.
+    __class__ = property(_need_number)  # type: ignore[assignment]
+
+
+class _StandIn:
+    """A function that is `virtual` in a world, and `real` outside of one.
+
+    Like a built-in function, and unlike one in Python, it is not bound if a class has it.
+    """
+
+    __slots__ = ("real", "virtual")
+
+    def __init__(self, real: Any, virtual: Callable[..., Any]) -> None:
+        self.real = real
+        self.virtual = virtual
+
+    def __call__(self, *arguments: Any, **keywords: Any) -> Any:
+        world = _world()
+        if world is None:
+            return self.real(*arguments, **keywords)
+        return self.virtual(world, *arguments, **keywords)
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self.real, name)
+
+
+def refuse_outside(world: World, what: str) -> NoReturn:
+    """Refuses code that `what`, which is a value of `_OUTSIDE`."""
+    advice = _ADVICE.get(what, _USE_SERVICE)
+    world.refuse(f"This {what}, and no checked code may reach the outside. {advice}")
+
+
+def _wall_number(world: World) -> float:
+    return float(world.seconds(WALL_START))
+
+
+def _clock(start: int) -> Callable[[World], Any]:
+    return lambda world: world.seconds(start)
+
+
+def _clock_ns(start: int) -> Callable[[World], Any]:
+    def read(world: World) -> Any:
+        seconds = world.seconds(0)
+        if type(seconds) is Time:
+            return seconds * 10**9
+        return start * 10**9 + round(seconds * 10**6) * 1000
+
+    return read
+
+
+def _of_now(real: Callable[..., Any]) -> Callable[..., Any]:
+    """Returns the virtual form of a function such as `time.gmtime`, whose default is now."""
+    return lambda world, seconds=None: real(_wall_number(world) if seconds is None else seconds)
+
+
+def _sleep(world: World, seconds: float) -> None:
+    if seconds:
+        world.refuse("time.sleep blocks all tasks of its process. Write await asyncio.sleep(...).")
+
+
+def _fraction(world: World) -> float:
+    return float(world.choose(_FRACTIONS, [eighths / 8 for eighths in range(1, 8)]))
+
+
+def _below(world: World, count: int) -> int:
+    """Returns a random integer from 0 to `count` - 1."""
+    if count >= VALUES_OF_ID:
+        return int.from_bytes(world.unique_bytes(count.bit_length() // 8 + 8), "big") % count
+    if count <= VALUES_TRIED_MAX:
+        return int(world.choose(range(count)))
+    return int(world.choose((0, count - 1), [count * eighths // 8 for eighths in range(1, 8)]))
+
+
+def _bits(world: World, count: int) -> int:
+    return _below(world, 1 << count)
+
+
+def _uuid1(world: World, *_: Any, **__: Any) -> uuid.UUID:
+    return uuid.UUID(bytes=world.unique_bytes(16), version=1)
+
+
+def _as_completed(real: Callable[..., Any]) -> Callable[..., Any]:
+    """Returns an `as_completed` that starts its coroutines in their order, and not by address."""
+    return lambda _, given, **options: real(list(map(asyncio.ensure_future, given)), **options)
+
+
+@functools.cache
+def _stand_ins() -> tuple[_StandIn, ...]:
+    """Returns the stand-ins for functions. They are made once, since a module may keep one."""
+    stand_ins = [
+        _StandIn(time.time, _clock(WALL_START)),
+        _StandIn(time.time_ns, _clock_ns(WALL_START)),
+        _StandIn(time.sleep, _sleep),
+        _StandIn(os.urandom, lambda world, count: world.unique_bytes(count)),
+        _StandIn(os.getpid, lambda world: world.process_id()),
+        _StandIn(random.random, _fraction),
+        _StandIn(random.getrandbits, _bits),
+        _StandIn(uuid.uuid1, _uuid1),
+        _StandIn(asyncio.as_completed, _as_completed(asyncio.as_completed)),
+    ]
+    for name in ("monotonic", "perf_counter", "process_time"):
+        stand_ins.append(_StandIn(getattr(time, name), _clock(MONOTONIC_START)))
+        stand_ins.append(_StandIn(getattr(time, f"{name}_ns"), _clock_ns(MONOTONIC_START)))
+    for real in (time.gmtime, time.localtime, time.ctime):
+        stand_ins.append(_StandIn(real, _of_now(real)))
+    return tuple(stand_ins)
+
+
+def _method(real: Any, virtual: Callable[..., Any]) -> Callable[..., Any]:
+    """Returns a method that calls `virtual` with the world and its own arguments, if it has one."""
+
+    def method(self: Any, *arguments: Any, **keywords: Any) -> Any:
+        world = _world()
+        if world is None:
+            return real(self, *arguments, **keywords)
+        return virtual(world, self, *arguments, **keywords)
+
+    return method
+
+
+def _random_method(real: Any, virtual: Callable[..., Any]) -> Callable[..., Any]:
+    """Does what `_method` does, for a method that stays real in a generator with a seed."""
+
+    def draw(world: World, generator: random.Random, *arguments: Any) -> Any:
+        if generator in world.seeded():
+            return real(generator, *arguments)
+        return virtual(world, *arguments)
+
+    return _method(real, draw)
+
+
+def _seed(real: Any) -> Callable[..., Any]:
+    def seed(world: World, generator: random.Random, a: Any = None, version: int = 2) -> None:
+        real(generator, a, version)
+        if a is None:
+            world.seeded().discard(generator)
+        else:
+            world.seeded().add(generator)
+
+    return _method(real, seed)
+
+
+def _refusing(real: Any, what: str) -> Callable[..., Any]:
+    return _method(real, lambda world, *_, **__: refuse_outside(world, what))
+
+
+def _methods() -> Iterator[tuple[Any, str, Any]]:
+    """Yields each class or module whose attribute is replaced, with its name and its new value."""
+    generator: Any
+    for generator in (random.Random, random.SystemRandom):
+        yield generator, "random", _random_method(generator.random, _fraction)
+        yield generator, "getrandbits", _random_method(generator.getrandbits, _bits)
+        yield generator, "_randbelow", _random_method(generator._randbelow, _below)
+    yield random.Random, "seed", _seed(random.Random.seed)
+
+    # No event is audited if a socket or a thread that exists already is used.
+    for name in ("send", "sendall", "sendfile", "recv", "recv_into", "recvfrom", "accept"):
+        yield socket.socket, name, _refusing(getattr(socket.socket, name), "uses a real socket")
+    pool = concurrent.futures.ThreadPoolExecutor
+    yield pool, "submit", _refusing(pool.submit, "starts a thread")
+
+    warn = vars(warnings)["_warn_unawaited_coroutine"]
+
+    def forget(coroutine: Any) -> None:
+        # Outside of a step, the coroutines of abandoned replays are collected, which is no news.
+        if _thread.world is not None:
+            _thread.world.forget_coroutine(coroutine)
+        elif threading.current_thread() is threading.main_thread() and not _installed:
+            warn(coroutine)
+
+    yield warnings, "_warn_unawaited_coroutine", forget
+
+
+def _datetime_methods() -> dict[str, Any]:
+    """Returns the virtual `now` and `utcnow` of `datetime`. `today` calls `time.time` itself."""
+    real = dict(vars(datetime.datetime))
+
+    def now(cls: Any, tz: Any = None) -> Any:
+        world = _world()
+        if world is None:
+            return real["now"].__get__(None, cls)(tz)
+        return cls.fromtimestamp(_wall_number(world), tz)
+
+    def utcnow(cls: Any) -> Any:
+        if _world() is None:
+            return real["utcnow"].__get__(None, cls)()
+        return now(cls, datetime.timezone.utc).replace(tzinfo=None)
+
+    return {"now": classmethod(now), "utcnow": classmethod(utcnow)}
+
+
+def _set_in_datetime(methods: dict[str, Any]) -> None:
+    """Replaces methods of `datetime`, which as a class in C refuses `setattr`."""
+    [namespace] = gc.get_referents(vars(datetime.datetime))
+    namespace.update(methods)
+    ctypes.pythonapi.PyType_Modified(ctypes.py_object(datetime.datetime))
+
+
+def _replace_references(replacements: dict[int, Any], old: list[Any]) -> None:
+    """Replaces each object of `old` by the entry for its address, in all that can be changed."""
+    tuples = []
+    namespaces = []
+    for holder in gc.get_referrers(*old):
+        # `isinstance` would run code of the holder, which may be any object.
+        cls = type(holder)
+        if holder is replacements or holder is old or cls is _StandIn:
+            continue
+        if cls is types.CellType:
+            holder.cell_contents = replacements[id(holder.cell_contents)]
+        elif cls is tuple:
+            tuples.append(holder)
+        elif cls is functools.partial and id(holder.func) in replacements:
+            function = replacements[id(holder.func)]
+            holder.__setstate__((function, holder.args, holder.keywords, vars(holder)))
+        elif cls is dict:
+            namespaces.append(holder)
+        elif cls.__dictoffset__ and not issubclass(cls, type):
+            with contextlib.suppress(AttributeError):
+                namespaces.append(object.__getattribute__(holder, "__dict__"))
+
+    # A tuple may be the default arguments of a function. A class caches what its namespace has.
+    owners = [*tuples, *(namespace for namespace in namespaces if "__module__" in namespace)]
+    classes = []
+    for owner in gc.get_referrers(*owners) if owners else ():
+        if type(owner) is types.FunctionType and owner.__defaults__:
+            owner.__defaults__ = tuple(replacements.get(id(it), it) for it in owner.__defaults__)
+        elif issubclass(type(owner), type):
+            classes.append(owner)
+
+    for namespace in namespaces:
+        for name, value in list(namespace.items()):
+            if id(value) in replacements:
+                namespace[name] = replacements[id(value)]
+    for cls in classes:
+        ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))
+
+
+def _audit(event: str, arguments: tuple[Any, ...]) -> None:
+    """Refuses an event before it reaches the outside. Python calls it for every event."""
+    if event == "open":
+        what = "changes a real file" if arguments[2] & _WRITING else None
+    elif event == "sqlite3.connect":
+        is_in_memory = ":memory:" in str(arguments[0]) or arguments[0] == ""
+        what = None if is_in_memory else "changes a real file"
+    else:
+        what = _OUTSIDE.get(event)
+
+    if what is not None:
+        world = _world()
+        if world is not None:
+            refuse_outside(world, what)
+
+
+@functools.cache
+def _add_audit_hook() -> None:
+    """Adds the hook once, because none can be removed."""
+    sys.addaudithook(_audit)
+
+
+#: What undoes `install`, while the stand-ins are in place.
+_installed: list[contextlib.ExitStack] = []
+
+
+def install() -> None:
+    """Puts the stand-ins in place, unless they are. It also silences `logging`."""
+    if _installed:
+        return
+    _add_audit_hook()
+    undo = contextlib.ExitStack()
+
+    # Each step is repeated many times, so its log would tell the story of no run.
+    undo.callback(logging.disable, logging.root.manager.disable)
+    logging.disable(logging.CRITICAL)
+
+    for owner, name, value in list(_methods()):
+        if name in vars(owner):
+            undo.callback(setattr, owner, name, vars(owner)[name])
+        else:
+            undo.callback(delattr, owner, name)
+        setattr(owner, name, value)
+
+    methods = _datetime_methods()
+    undo.callback(_set_in_datetime, {name: vars(datetime.datetime)[name] for name in methods})
+    _set_in_datetime(methods)
+
+    undo.callback(_swap_functions, to_real=True)
+    _swap_functions(to_real=False)
+    _installed.append(undo)
+
+
+def _swap_functions(to_real: bool) -> None:
+    """Replaces the real functions by their stand-ins, or the other way round."""
+    stand_ins = _stand_ins()
+    if to_real:
+        _replace_references({id(it): it.real for it in stand_ins}, list(stand_ins))
+    else:
+        _replace_references({id(it.real): it for it in stand_ins}, [it.real for it in stand_ins])
+
+
+def uninstall() -> None:
+    """Puts the real functions back, if `install` has replaced them."""
+    while _installed:
+        _installed.pop().close()
+
+
+@functools.cache
+def _real_readers() -> dict[int, str]:
+    """Returns the names of the built-in functions that read the clock or chance, by address."""
+    converters = ("gmtime", "localtime", "ctime", "sleep")
+    reals = [stand_in.real for stand_in in _stand_ins()]
+    return {id(real): real.__name__ for real in reals if real.__name__ not in converters}
+
+
+def catch_escapes(frame: types.FrameType, event: str, function: Any) -> None:
+    """Refuses a call of a real clock that no stand-in has replaced. It is for `sys.setprofile`.
+
+    A search takes almost no real time, so code that reads such a clock would never see a deadline
+    pass, and would look safer than it is.
+    """
+    if event != "c_call":
+        return
+    name = _real_readers().get(id(function))
+    if name is None and function.__name__ in ("now", "utcnow"):
+        owner = getattr(function, "__self__", None)
+        name = "datetime.now" if owner is datetime.datetime else None
+    elif function.__name__ in ("clock_gettime", "clock_gettime_ns", "getrandom"):
+        name = function.__name__
+
+    world = _world() if name else None
+    if world is not None:
+        world.refuse(
+            f"This calls the real {name}, which a check cannot replace here. Call time.time, "
+            "datetime.now or os.urandom by its name, as in lambda: datetime.now()."
+        )
