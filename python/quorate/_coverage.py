@@ -421,15 +421,24 @@ class Coverage:
         if definition is None:
             return
 
+        # These await the coroutine, or pass it on to something that may.
+        takers = (ast.Await, ast.Call, ast.Return, ast.Lambda)
+        # In `await (a() if c else b())`, both calls are awaited.
+        awaited = [node.value for node in ast.walk(definition) if isinstance(node, ast.Await)]
+        for node in awaited:
+            if isinstance(node, ast.IfExp):
+                awaited += [node.body, node.orelse]
+
         for parent in ast.walk(definition):
-            # These await the coroutine, or pass it on to something that may.
-            if isinstance(parent, ast.Await | ast.Call | ast.Return | ast.Lambda):
+            if isinstance(parent, takers):
                 continue
             # Unless it is a statement, it may be awaited later. A replay sees whether it is.
             is_dropped = isinstance(parent, ast.Expr)
             if not is_dropped and function not in self._inspection.compiled_functions:
                 continue
             for node in ast.iter_child_nodes(parent):
+                if node in awaited:
+                    continue
                 match node:
                     case ast.Call(ast.Name(name)):
                         targets = [function.__globals__.get(name)]

@@ -68,6 +68,9 @@ REPLAY_SETTINGS = {
     "max_cancellations": "how often each request and each action may be cancelled",
 }
 
+#: The default of `recovery_ms` for a class with a role that is replayed.
+REPLAY_RECOVERY_MS = 60_000
+
 #: The handlers, each with its parameters after `self`.
 _ROUNDS = {"rounds": "", "start": "value", "send": "round", "receive": "round, inbox"}
 _PROTOCOL = {"start": "", "on_input": "value", "on_message": "sender, message", "on_timer": "name"}
@@ -180,8 +183,13 @@ class Declaration:
     def _read_replay(self, replayed: Collection[str]) -> None:
         for role in (self.members, *self.roles):
             role.is_replayed = role.name in replayed
-        #: Whether some role is replayed.
+        #: Whether some role is replayed, and whether only random runs can then check the class.
         self.has_replay = bool(replayed)
+        self.is_only_sampled = False
+
+        # Real code waits for seconds, so a random run that ended after one would miss most of it.
+        if self.has_replay and "recovery_ms" not in written(self.cls):
+            self.recovery_ms = REPLAY_RECOVERY_MS
 
     def may_be_replayed(self, inspection: Inspection) -> bool:
         """Returns true for a design with services or coroutines, given what its handlers reach.

@@ -45,7 +45,9 @@ from ._awaitables import Awaitable, running
 from ._errors import BUGS, Cancelled, NeedsNumbers, Place, ProtocolError, is_library, is_of_python
 from ._event_loop import EventLoop, Task
 from ._handlers import Call, Handlers
+from ._instants import reading_of, suspend
 from ._tasks import INCARNATION, REQUESTS, Origin, Reply, Request, Wait, finish, method_of
+from ._timeline import Bound, Timeline
 
 #: The name of the action, and under synchrony of the timer, by which a stopped cascade goes on.
 GO_ON = "resume the event loop"
@@ -62,12 +64,17 @@ COPIES_MAX = 2
 #: The ticks of the engines in a second.
 TICKS = 1_000_000
 
+#: Without bounds on delays, a timer is at most so late, unless the order of events rules that out.
+LATE_TICKS = 100
+
 #: Without bounds on delays, a message takes one of these times, unless a timer is due earlier.
 SHORT_WAIT_TICKS = TICKS // 1000
 LONG_WAIT_TICKS = 3600 * TICKS
 
-#: Without bounds on delays, each restart sets the clock forward by so much.
+#: Without bounds on delays, each restart sets the clock forward by so much. The clock of each
+#: process also starts a little after that of the one before.
 RESTART_TICKS = 30 * 86_400 * TICKS
+SKEW_TICKS = 7
 
 #: The call that a task serves, and the request on which it works. Its own tasks inherit both.
 _origin: contextvars.ContextVar[Origin | None] = contextvars.ContextVar("origin", default=None)
@@ -102,7 +109,7 @@ class Mark(NamedTuple):
     may_be_overlapped: bool
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(eq=False)
 class _Timer:
     """A timer of the engines. It has all timers of the loop that one event has set for one time."""
 
@@ -114,8 +121,10 @@ class _Timer:
     at: Any = None
     #: The event that has set it, or `None` if it is for `q.sleep` or `q.timeout`, and so alone.
     moment: int | None = None
-    #: When it is due on the clock of its process, once the engines know of it.
-    due_ticks: int | None = None
+    #: Whether the engines know of it.
+    is_running: bool = False
+    #: The moment of the `Timeline` at which it was set.
+    set_at: int = 0
 
 
 @dataclasses.dataclass
@@ -191,6 +200,15 @@ def running_place() -> Place | None:
     places = [(frame.f_code.co_filename, frame.f_lineno) for frame in _running_frames()]
     own = (place for place in places if not is_library(place[0]))
     return next(own, places[0] if places else None)
+
+
+def read_engine_clock(step: Step) -> int:
+    """Returns the ticks that the engines give for the event of a step, or else suspends it."""
+    # `Step.read_clock` would name the running line, and an event has none.
+    draw = ("now the event loop", 0, 0)
+    if not step.choices:
+        suspend(step, draw)
+    return reading_of(step.draw(*draw))._quorate_key[1]
 
 
 class _Loop(EventLoop):
@@ -287,13 +305,22 @@ class Live(_virtual.World):
         self._unawaited: dict[int, weakref.ref[Awaitable]] = {}
         self._forgotten: list[ProtocolError] = []
 
-        #: Whether its clock has numbers, and whether the engines give those.
-        self._has_numbers = self._role.name in handlers.subject.numeric_roles
-        self._has_engine_clock = self._has_numbers and handlers.has_clocks
-        self._now_ticks = max(self.boot - 1, 0) * RESTART_TICKS
-        #: Whether the latest event may have come after any time, which no reading has fixed yet.
+        # Real clocks never agree to the microsecond, and some code makes its ids from a reading.
+        restarts = self.boot - has_booted
+        self._timeline = Timeline(restarts * RESTART_TICKS + me * SKEW_TICKS)
+        #: Whether timers and messages keep to durations that the engines follow.
+        self._is_timed = handlers.is_synchronous or handlers.has_clocks
+        #: Whether each reading is a `float`, and whether the engines give its number.
+        self._has_floats = self._role.name in handlers.subject.numeric_roles
+        self._has_engine_clock = self._has_floats and handlers.has_clocks
+        self._engine_ticks = 0
+        #: Whether any time may have passed before the latest event.
         self._is_time_open = False
-        self._has_read_number = False
+        #: Whether code has got the number of a time, which later readings must not fall behind.
+        self._has_shown_time = False
+        # Under synchrony a restart comes at a time that only the engines know.
+        if has_booted or (restarts and self._is_timed):
+            self._timeline.advance()
         self._id_count = 0
         self._seeded: set[random.Random] = set()
 
@@ -308,36 +335,67 @@ class Live(_virtual.World):
     # What the code asks of its world.
 
     def seconds(self, start: int) -> Any:
-        if self._has_numbers:
-            self._has_read_number = True
-            if self._is_time_open:
-                self._pass_time()
-        return self.last_seconds(start)
+        reading = self.last_seconds(start)
+        return float(reading) if self._has_floats else reading
 
     def last_seconds(self, start: int) -> Any:
-        """Returns what the clock has shown last, without letting any time pass."""
-        if self._has_numbers:
-            return start + self._now_ticks / TICKS
-        # Clocks with different starts must not be taken to agree, so each has moments of its own.
-        return _virtual.Time(self, self._moment * _virtual.WALL_START + start, 0)
+        """Returns what the clock shows, without fixing any moment."""
+        if self._has_engine_clock:
+            return start + self._engine_ticks / TICKS
+        return _virtual.Time(self, {self._timeline.now: 1}, start)
 
-    def _pass_time(self) -> None:
-        """Decides how long the latest event was waited for: very briefly, or as long as can be."""
-        self._is_time_open = False
-        deadlines = [timer.due_ticks for timer in self._timers if timer.due_ticks is not None]
-        longest = min(deadlines, default=self._now_ticks + LONG_WAIT_TICKS) - self._now_ticks - 1
-        if longest <= SHORT_WAIT_TICKS:
-            self._now_ticks += max(longest, 0)
+    def seconds_at(self, moment: int) -> float:
+        self._has_shown_time = True
+        earliest, latest = self._timeline.span(moment)
+        if earliest == latest:
+            return earliest / TICKS
+
+        # A search tries a very short wait, and the longest that the timers admit.
+        ticks = earliest
+        is_open = latest - earliest > SHORT_WAIT_TICKS
+        if self._is_timed or (is_open and not (self._can_choose() or self._has_floats)):
+            self.need_numbers()
+        if is_open and self._can_choose():
+            longest = int(min(latest - earliest, LONG_WAIT_TICKS))
+            between = [longest // divisor for divisor in (2, 10, 100, 1000)]
+            waits = (SHORT_WAIT_TICKS, longest)
+            ticks += self._pick("any_of", waits, between, "values of the clock")
+        self._timeline.fix(moment, ticks)
+        return ticks / TICKS
+
+    def _can_choose(self) -> bool:
+        """Returns false within a predicate or a condition, which are no steps."""
+        return self._loop.is_running() and not self.step.is_in_condition
+
+    def holds(self, bound: Bound) -> bool:
+        known = self._timeline.decides(bound)
+        if known is not None:
+            return known
+
+        # Where delays have bounds, only the engines know which times are possible.
+        if self._is_timed or not self._can_choose():
+            self.need_numbers()
+        holds = bool(self.step.pick("any_of", (True, False)))
+        self._timeline.add(bound if holds else bound.negated())
+        return holds
+
+    def _advance(self, fired: _Timer | None) -> None:
+        """Lets time pass until an event comes: the timer that has `fired`, or else any other."""
+        timeline = self._timeline
+        timeline.advance()
+        if fired and fired.at is None:
+            timeline.add(Bound(fired.set_at, timeline.now, -fired.ticks - 1))
+        # With bounds on delays, a process may also pause, and its timers are then late.
+        if self._is_timed:
             return
-
-        between = [longest // divisor for divisor in (2, 10, 100, 1000)]
-        what = "values of the clock"
-        self._now_ticks += self._pick("any_of", (SHORT_WAIT_TICKS, longest), between, what)
+        for timer in (*self._timers, fired):
+            if timer and timer.at is None:
+                timeline.expect(Bound(timeline.now, timer.set_at, timer.ticks + LATE_TICKS))
 
     def need_numbers(self) -> NoReturn:
         error = NeedsNumbers("This needs the number of a time.", running_place())
         error.role = self._role.name
-        error.is_timed = self._handlers.is_synchronous or self._handlers.has_clocks
+        error.is_timed = self._is_timed
         self.step.refusal = self.step.refusal or error
         raise error
 
@@ -435,7 +493,7 @@ class Live(_virtual.World):
             return
 
         # A real timer is never early, and code that reads the clock after it relies on that.
-        ticks = max(1, round(min(delay, 1e9) * TICKS)) + self._has_numbers
+        ticks = max(1, round(min(delay, 1e8) * TICKS)) + self._has_engine_clock
         place = running_place()
         self._count_wait(place)
         for timer in self._timers:
@@ -462,6 +520,7 @@ class Live(_virtual.World):
         return handle
 
     def _keep(self, timer: _Timer) -> None:
+        timer.set_at = self._timeline.now
         self._timers.append(timer)
         if self.note_line:
             self.note_line(timer.place)
@@ -487,13 +546,13 @@ class Live(_virtual.World):
         wanted = set()
         effects: list[tuple[Any, ...]] = []
         for timer in self._timers:
-            if timer.due_ticks is None and (not is_stopped or self.is_spinning):
-                timer.due_ticks = self._now_ticks + timer.ticks
+            if not timer.is_running and (not is_stopped or self.is_spinning):
+                timer.is_running = True
                 if timer.at is None or timer.at == -math.inf:
                     effects.append(("set_timer", name_of(timer.name), timer.ticks))
                 else:
                     effects.append(("set_timer_at", name_of(timer.name), timer.at))
-            if timer.due_ticks is not None:
+            if timer.is_running:
                 wanted.add(timer.name)
 
         # Under synchrony no time passes before a task goes on. A loop that spins takes time.
@@ -758,15 +817,19 @@ class Live(_virtual.World):
         self.marks = []
         self.effects = []
         self._is_time_open = not is_overlap or self.is_spinning
+        timers = self._timers
+        self._timers = list(timers)
         if call.handler == "start":
             self._boot()
         if not self._poll_own_event(call, arguments):
             self._count_event(call, arguments)
             self._add_polled(self._begin, call, arguments)
 
+        fired = next((timer for timer in timers if timer not in self._timers), None)
+        if self._is_time_open or fired:
+            self._advance(fired)
         if self._has_engine_clock:
-            self._is_time_open = False
-            self._now_ticks = self.step.read_clock()._quorate_key[1]
+            self._engine_ticks = read_engine_clock(self.step)
 
     def bound_on_overlaps(self) -> str:
         """Returns the phrase for the bound on overlaps."""
@@ -785,7 +848,6 @@ class Live(_virtual.World):
 
     def _boot(self) -> None:
         """Counts the boot, and lets each request that the crash has ended be made again."""
-        self._now_ticks = self.boot * RESTART_TICKS
         self._is_time_open = False
         self.boot += 1
         for request in self._interrupted:
@@ -832,10 +894,9 @@ class Live(_virtual.World):
             return True
 
         for timer in self._timers:
-            if call.handler == "on_timer" and timer.name == name and timer.due_ticks is not None:
+            if call.handler == "on_timer" and timer.name == name and timer.is_running:
                 self._timers.remove(timer)
                 self._running_timers.discard(name)
-                self._now_ticks = max(self._now_ticks, timer.due_ticks)
                 self._is_time_open = False
                 self._polled += timer.handles
                 return True
@@ -976,7 +1037,7 @@ class Live(_virtual.World):
         has_had_request = self._has_had_request or is_request_polled
         if role.has_inputs and (self._handlers.has_many_requests or not has_had_request):
             return True
-        has_timer = any(timer.due_ticks is not None for timer in self._timers)
+        has_timer = any(timer.is_running for timer in self._timers)
         return bool(self.calls or has_timer or self._resumable or self.cancellable())
 
     def _is_request(self, handle: Any) -> bool:
@@ -1059,7 +1120,7 @@ class Live(_virtual.World):
     def has_only_attributes(self) -> bool:
         """Returns true if nothing but its attributes can matter to what the process does next."""
         is_waiting = self._loop.tasks or self._timers or self._resumable or self._failed
-        has_counters = self._id_count or self._has_read_number or self._seeded
+        has_counters = self._id_count or self._has_shown_time or self._seeded
         # A duplicate of an old reply could be taken for the reply to a new call of its number.
         has_old_calls = self._call_count and self._handlers.has_duplicates
         is_special = self.beyond or self._loop.get_exception_handler()
@@ -1070,7 +1131,6 @@ class Live(_virtual.World):
         self._is_closed = True
         loop = self._loop
         self.use_step(Step(self._handlers, "start", self._me, ()))
-        self._is_time_open = False
         self._polled.clear()
 
         with self.activated():

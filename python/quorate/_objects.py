@@ -227,6 +227,10 @@ class _Attributes(NamedTuple):
     items: tuple[tuple[str, Any], ...]
 
 
+# `tree.rs` knows this class by its name, and leaves it out of reports.
+_Attributes.__name__ = "(attributes)"
+
+
 def _content_of_exception(error: BaseException) -> tuple[Any, ...]:
     """Returns the arguments of an exception, followed by its `_Attributes` if it has any."""
     # Slots, and fields such as `errno`, are not among its `vars`. The `obj` of an `AttributeError`
@@ -293,7 +297,9 @@ def _standard_form(cls: Any) -> Form | None:
                 lambda text: tuple(map(ord, text)), lambda codes: "".join(map(chr, codes)), False
             )
         case "builtins.bytes":
-            return Form(tuple, bytes, False)
+            return Form(
+                lambda data: (data.decode("latin-1"),), lambda text: text[0].encode("latin-1"), False
+            )
         case "builtins.range":
             return Form(
                 lambda span: (span.start, span.stop, span.step), lambda ends: range(*ends), False

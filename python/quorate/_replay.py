@@ -40,7 +40,7 @@ from ._errors import (
 )
 from ._handlers import Call, Handlers, Result
 from ._instants import Suspended, with_answers
-from ._live import CALLBACKS_MAX, GO_ON, Live, running_place
+from ._live import CALLBACKS_MAX, GO_ON, Live, read_engine_clock, running_place
 from ._objects import Record, Unfreezable, attributes_of
 from ._tasks import ABANDONED, INCARNATION, REQUESTS, RESUMABLE, Reply
 
@@ -176,7 +176,7 @@ class Replayer:
             # The engines run a step again after it has asked for the clock, so it asks at once.
             is_numeric = self._handlers.roles[call.me].name in self._subject.numeric_roles
             if is_numeric and self._handlers.has_clocks and not (call.choices or self._goes_on(call)):
-                with_answers(step, step.read_clock)
+                with_answers(step, read_engine_clock, step)
 
             live = self._live(call, history, may_use_kept)
             try:
@@ -184,6 +184,7 @@ class Replayer:
                     self._guarded, live, step, call, mistakes=mistakes
                 )
                 self._refuse_hidden(live, mistakes)
+                draw_count = len(step.draws)
                 stop = self._choose_stop(call, attempt)
             except (ProtocolError, Cancelled):
                 live.close()
@@ -199,10 +200,11 @@ class Replayer:
             is_chosen = stop != attempt.overshot
             if stop is not None:
                 live.close()
-                live = self._again(call, history, step.draws, stop)
+                live = self._again(call, history, step.draws[:draw_count], stop)
+                draw_count = len(live.step.draws)
 
             points |= self._changes(live)
-            state, effects = self._conclude(call, history, live, is_chosen)
+            state, effects = self._conclude(call, history, live, draw_count, is_chosen)
             return (state, effects, step.draws, None), points
 
     def _goes_on(self, call: Call) -> bool:
@@ -384,11 +386,14 @@ class Replayer:
         return self._codec.freeze((tuple(live.effects), attributes, live.summary()))
 
     def _conclude(
-        self, call: Call, earlier: History | None, live: Live, is_stopped_by_choice: bool
+        self, call: Call, earlier: History | None, live: Live, draw_count: int, is_stopped_by_choice: bool
     ) -> tuple[_core.Frozen, _core.Frozen]:
-        """Returns the state and the effects after a step, and records its history."""
+        """Returns the state and the effects after a step, and records its history.
+
+        The code has made `draw_count` draws. The choice of where to stop comes after those.
+        """
         step = live.step
-        draws = tuple(result for _, _, result in step.draws)
+        draws = tuple(result for _, _, result in step.draws[:draw_count])
         try:
             effects = self._codec.freeze((*step.effects, *self._publish(live)))
             with live.activated():
@@ -498,6 +503,9 @@ class Replayer:
             live.note_line = None
             live.close()
 
+        # The insides of a library that is served would tell the reader nothing.
+        if self._handlers.roles[call.me].factory is not None:
+            tracer.drop_libraries()
         frames = self._subject.inspection.user_frames(_only_cause(error)) if error else []
         if frames:
             tracer.note((frames[-1].filename, frames[-1].lineno or 0))
@@ -588,6 +596,12 @@ class _LineTracer:
         if place:
             self.effective[place] = None
 
+    def drop_libraries(self) -> None:
+        """Forgets the lines that are not the user's."""
+        self.effective = {place: None for place in self.effective if not is_library(place[0])}
+        if self.running and is_library(self.running[0]):
+            self.running = None
+
     def finish_line(self) -> None:
         """Credits the running line with whatever has changed since the last call."""
         snapshot = self._snapshot()
@@ -598,7 +612,7 @@ class _LineTracer:
     def trace(self, frame: FrameType, event: str, _: Any) -> Any:
         """The function for `sys.settrace`."""
         file = frame.f_code.co_filename
-        if is_of_python(file):
+        if is_of_python(file) or file.startswith("<"):
             return None
         if event == "line" and not frame.f_code.co_name.startswith("<"):
             is_in_own_line = self.running is not None and not is_library(self.running[0])
@@ -676,7 +690,7 @@ class Inspector(_virtual.World):
     def seconds(self, start: int) -> Any:
         if self._latest is None:
             self.refuse(f"{self._predicate} cannot read a clock. Keep a flag in an attribute.")
-        return self._latest.last_seconds(start)
+        return self._latest.seconds(start)
 
     def process_id(self) -> int:
         return self._latest.process_id() if self._latest else 0

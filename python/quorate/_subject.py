@@ -110,7 +110,8 @@ class Subject(Declaration):
         """Reads all that depends on which roles are replayed."""
         super().__init__(cls, name, overrides, self._replayed)
         self._replay_packages()
-        if self._why_sampled() and self.clocks is None:
+        self.is_only_sampled = self._why_sampled() is not None
+        if self.is_only_sampled and self.clocks is None:
             self.clocks = str(Clocks())
 
         #: Maps the names of the values to the automaton. `automaton.rs` calls it.

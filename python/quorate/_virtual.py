@@ -19,6 +19,7 @@ import datetime
 import functools
 import gc
 import logging
+import math
 import os
 import random
 import socket
@@ -30,6 +31,8 @@ import uuid
 import warnings
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn
+
+from ._timeline import Bound
 
 #: What `time.time()` and `time.monotonic()` return at the first boot, in seconds.
 WALL_START = 1_800_000_000
@@ -86,8 +89,16 @@ class World:
         """Reads a clock that has shown `start` at the first boot. It returns a float or a `Time`."""
         raise NotImplementedError
 
+    def holds(self, bound: Bound) -> bool:
+        """Decides a comparison of two `Time`s."""
+        raise NotImplementedError
+
+    def seconds_at(self, moment: int) -> float:
+        """Returns the time of a moment, which is fixed from then on."""
+        raise NotImplementedError
+
     def need_numbers(self) -> NoReturn:
-        """Says that code needs the number of a `Time`."""
+        """Says that code needs a `float` in the place of a `Time`."""
         raise NotImplementedError
 
     def choose(self, options: Sequence[Any], others: Sequence[Any] = ()) -> Any:
@@ -144,84 +155,134 @@ def _world() -> World | None:
 
 
 class Time:
-    """A reading of a clock that has no number, because its process has never needed one.
+    """A reading of a clock whose number is left open until code needs it.
 
-    Most code reads the clock only to set a timeout, or for its statistics. A search then need not
-    try any values. Readings of one `moment` differ by known `seconds`, so they can be subtracted and
-    compared. Any other use tells the world, and the check starts again with numbers.
+    It is `constant` plus a multiple of the seconds at each of some moments (`_timeline.py`). Code can
+    add, subtract, scale and compare such times, and a search then covers all their values. For any
+    other use, the world fixes those moments. If code needs a real `float`, the check starts again,
+    and gives it one at each reading.
     """
 
-    __slots__ = ("moment", "seconds", "world")
+    __slots__ = ("_constant", "_factors", "_world")
 
-    def __init__(self, world: World, moment: int | None, seconds: float) -> None:
-        self.world = world
-        #: The event during which it was read, or `None` for a number that nobody knows.
-        self.moment = moment
-        self.seconds = seconds
+    def __init__(self, world: World, factors: dict[int, float], constant: float) -> None:
+        self._world = world
+        self._factors = factors
+        self._constant = constant
 
-    def _need_number(self, *_: Any) -> NoReturn:
-        self.world.need_numbers()
+    def _need_float(self, *_: Any) -> NoReturn:
+        self._world.need_numbers()
 
-    def __add__(self, other: Any) -> Time:
+    def __add__(self, other: Any) -> Any:
+        factors = dict(self._factors)
         if type(other) is Time:
-            return Time(self.world, None, 0)
+            # Only a predicate can get the times of two processes.
+            if other._world is not self._world:
+                return float(self) + float(other)
+            for moment, factor in other._factors.items():
+                factors[moment] = factors.get(moment, 0) + factor
+                if not factors[moment]:
+                    del factors[moment]
+            other = other._constant
         if not isinstance(other, int | float):
-            self._need_number()
-        return Time(self.world, self.moment, self.seconds + other)
+            return float(self) + other
+
+        constant = self._constant + other
+        is_number = not factors or not math.isfinite(constant)
+        return constant if is_number else Time(self._world, factors, constant)
+
+    def __mul__(self, scale: Any) -> Any:
+        if type(scale) not in (int, float) or not 0 < abs(scale) < math.inf:
+            return float(self) * scale
+        factors = {moment: factor * scale for moment, factor in self._factors.items()}
+        return Time(self._world, factors, self._constant * scale)
 
     __radd__ = __add__
+    __rmul__ = __mul__
+
+    def __neg__(self) -> Any:
+        return self * -1
 
     def __sub__(self, other: Any) -> Any:
-        if type(other) is not Time:
-            return self + -other
-        if self.moment is not None and self.moment == other.moment:
-            return self.seconds - other.seconds
-        return Time(self.world, None, 0)
+        return self + other * -1
 
-    def _unknown(self, *_: Any) -> Time:
-        return Time(self.world, None, 0)
+    def __rsub__(self, other: Any) -> Any:
+        return -self + other
 
-    __rsub__ = __mul__ = __rmul__ = __truediv__ = __neg__ = __abs__ = _unknown
+    def __truediv__(self, divisor: Any) -> Any:
+        return self * (1 / divisor)
 
-    def _lead(self, other: Any) -> float:
-        """Returns by how many seconds it is later than `other`."""
-        difference = self - other
-        if type(difference) is Time:
-            self._need_number()
-        return float(difference)
+    def __abs__(self) -> Any:
+        return -self if self < 0 else self
+
+    def _is_negative(self, difference: Any, or_zero: bool) -> bool:
+        """Compares a difference of times with 0, by asking the world about two moments."""
+        if type(difference) is not Time:
+            return bool(difference <= 0 if or_zero else difference < 0)
+
+        # A moment that is missing is moment 0, whose time is 0.
+        factors = difference._factors
+        later = [moment for moment in factors if factors[moment] > 0] or [0]
+        earlier = [moment for moment in factors if factors[moment] < 0] or [0]
+        scales = {abs(factor) for factor in factors.values()}
+        if len(later) > 1 or len(earlier) > 1 or len(scales) > 1:
+            return self._is_negative(float(difference), or_zero)
+        ticks = round(-difference._constant / scales.pop() * 1_000_000)
+        return self._world.holds(Bound(later[0], earlier[0], ticks if or_zero else ticks - 1))
 
     def __lt__(self, other: Any) -> bool:
-        return self._lead(other) < 0
+        return self._is_negative(self - other, or_zero=False)
 
     def __le__(self, other: Any) -> bool:
-        return self._lead(other) <= 0
+        return self._is_negative(self - other, or_zero=True)
 
     def __gt__(self, other: Any) -> bool:
-        return self._lead(other) > 0
+        return not self <= other
 
     def __ge__(self, other: Any) -> bool:
-        return self._lead(other) >= 0
+        return not self < other
 
-    def __eq__(self, other: object) -> bool:
-        return other is not None and self._lead(other) == 0
+    def __eq__(self, other: Any) -> bool:
+        return type(other) in (Time, int, float) and self <= other and not self < other
 
     def __bool__(self) -> bool:
-        # No clock shows 0, but the time between two readings may be 0.
-        if self.moment is None:
-            self._need_number()
-        return True
+        return self != 0
 
     def __copy__(self, *_: Any) -> Time:
         return self
 
     __deepcopy__ = __copy__
 
-    __float__ = __int__ = __index__ = __round__ = __trunc__ = __floor__ = __ceil__ = _need_number
-    __rtruediv__ = __floordiv__ = __rfloordiv__ = __mod__ = __rmod__ = __divmod__ = _need_number
-    __pow__ = __rpow__ = __pos__ = __lshift__ = __rshift__ = __and__ = __or__ = _need_number
-    __hash__ = __repr__ = __str__ = __format__ = __reduce_ex__ = __getattr__ = _need_number
-    # `isinstance` asks for this if the type is not the one that it looks for.
-    __class__ = property(_need_number)  # type: ignore[assignment]
+    def __float__(self) -> float:
+        seconds = self._world.seconds_at
+        return self._constant + sum(it * seconds(moment) for moment, it in self._factors.items())
+
+    def __getattr__(self, name: str) -> Any:
+        if not hasattr(float, name):
+            raise AttributeError(f"'float' object has no attribute {name!r}")
+        return getattr(float(self), name)
+
+    # Functions in C, such as `datetime.fromtimestamp`, ask for the first if they get no `float`.
+    # `isinstance` asks for the last if the type is not the one that it looks for.
+    __index__ = __reduce_ex__ = _need_float
+    __class__ = property(_need_float)  # type: ignore[assignment]
+
+
+def _of_number(name: str) -> Callable[..., Any]:
+    """Returns a special method of `Time` that is that of its number."""
+
+    def method(*operands: Any) -> Any:
+        first, *others = [float(it) if type(it) is Time else it for it in operands]
+        return getattr(first, name)(*others)
+
+    return method
+
+
+for _name in (
+    "int round trunc floor ceil pos hash repr str format rtruediv floordiv rfloordiv mod rmod "
+    "divmod rdivmod pow rpow"
+).split():
+    setattr(Time, f"__{_name}__", _of_number(f"__{_name}__"))
 
 
 class _StandIn:
@@ -262,10 +323,7 @@ def _clock(start: int) -> Callable[[World], Any]:
 
 def _clock_ns(start: int) -> Callable[[World], Any]:
     def read(world: World) -> Any:
-        seconds = world.seconds(0)
-        if type(seconds) is Time:
-            return seconds * 10**9
-        return start * 10**9 + round(seconds * 10**6) * 1000
+        return start * 10**9 + round(float(world.seconds(0)) * 10**6) * 1000
 
     return read
 

@@ -3,10 +3,14 @@
 They promise no more than real services do through their usual clients. A design that may rely on
 more names it in `assumes`, and the verdict then lists it:
 
-- "definite-refusals": a `compare_and_set` or an `acquire` that is refused has had no effect.
+- "definite-refusals": a `compare_and_set`, a conditional `put` or an `acquire` that is refused has
+  had no effect.
 - "ordered-delivery": a `Queue` delivers its items for the first time in the order of the puts.
 
 In the checked class, that holds for all services. In a subclass of a service, it holds for that.
+
+Each public method is annotated to return `Any`, because a caller awaits its result, whereas a
+subclass gets the result at once.
 
 >>> import quorate as q
 >>> from quorate.services import KeyValueStore
@@ -27,6 +31,7 @@ from types import MappingProxyType
 from typing import Any
 
 from ._api import Service
+from ._awaitables import sleep
 from ._roles import action
 
 
@@ -56,15 +61,15 @@ class KeyValueStore(_Conditional):
         """Returns the value of a key, or `default` if it has none."""
         return self.data.get(key, default)
 
-    def put(self, key: Any, value: Any) -> None:
+    def put(self, key: Any, value: Any) -> Any:
         """Sets a key, whatever value it had."""
         self.data[key] = value
 
-    def delete(self, key: Any) -> None:
+    def delete(self, key: Any) -> Any:
         """Removes a key, if it has a value."""
         self.data.pop(key, None)
 
-    def compare_and_set(self, key: Any, expected: Any, value: Any) -> bool:
+    def compare_and_set(self, key: Any, expected: Any, value: Any) -> Any:
         """Sets a key if it has the expected value, where `None` means none.
 
         After `True` the key was set. After `False` it may have been set too, unless the design
@@ -74,6 +79,54 @@ class KeyValueStore(_Conditional):
             return False
         self.data[key] = value
         return self._report_success()
+
+
+class ObjectStore(_Conditional):
+    """A bucket as S3 has one: conditional puts, plain deletions, and listings that take time.
+
+    An object stands for its own ETag. So `if_match` accepts an old object again once the old content
+    is back, as real stores do.
+    """
+
+    def start(self) -> None:
+        self.objects: dict[str, Any] = {}
+
+    def get(self, key: str) -> Any:
+        """Returns the object of a key, or `None` if it has none."""
+        return self.objects.get(key)
+
+    def put(self, key: str, body: Any, *, if_absent: bool = False, if_match: Any = None) -> Any:
+        """Writes an object: always, or `if_absent`, or if the key has the object `if_match`.
+
+        After `True` it was written. After `False` it may have been written too, unless the design
+        assumes "definite-refusals". A put without a condition returns `True`.
+        """
+        is_refused = if_absent and key in self.objects
+        if is_refused or (if_match is not None and self.objects.get(key) != if_match):
+            return False
+        self.objects[key] = body
+        return self._report_success() if if_absent or if_match is not None else True
+
+    def delete(self, key: str) -> Any:
+        """Removes an object, if there is one. It takes no condition, since some stores ignore it."""
+        self.objects.pop(key, None)
+
+    async def list_keys(self, prefix: str = "") -> list[str]:
+        """Returns the keys with a prefix, in order. It is no snapshot.
+
+        It reads one key at a time, as if each page had one, and other calls may come between. So it
+        has each key that existed throughout, and may have or lack any other.
+        """
+        keys: list[str] = []
+        while (key := self._key_after(keys, prefix)) is not None:
+            keys.append(key)
+            await sleep()
+        return keys
+
+    def _key_after(self, keys: list[str], prefix: str) -> str | None:
+        """Returns the least key with a prefix that is greater than all of `keys`, if any."""
+        matching = [key for key in sorted(self.objects) if key.startswith(prefix)]
+        return next((key for key in matching if not keys or key > keys[-1]), None)
 
 
 class Lease(_Conditional):
@@ -88,7 +141,7 @@ class Lease(_Conditional):
     def start(self) -> None:
         self.holder: Any = None
 
-    def acquire(self) -> bool:
+    def acquire(self) -> Any:
         """Takes the lease if it is free, or renews it for its holder.
 
         After `True` it was taken. After `False` it may have been taken too, unless the design
@@ -100,7 +153,7 @@ class Lease(_Conditional):
         self.set_timer("expiry", ms=self.duration_ms)
         return self._report_success()
 
-    def release(self) -> None:
+    def release(self) -> Any:
         """Frees the lease if the caller still holds it, and otherwise does nothing."""
         if self.holder == self.caller:
             self.holder = None
@@ -139,7 +192,7 @@ class Queue(Service):
         self.ready: list[Any] = []
         self.taken: list[Any] = []
 
-    def put(self, item: Any) -> None:
+    def put(self, item: Any) -> Any:
         """Adds an item, unless an equal one is ready already."""
         if item not in self.ready:
             self.ready.append(item)
@@ -159,7 +212,7 @@ class Queue(Service):
             self.taken.append(item)
         return item
 
-    def acknowledge(self, item: Any) -> None:
+    def acknowledge(self, item: Any) -> Any:
         """Says that an item is done, so that it is not delivered again. That may come too late."""
         if item in self.taken:
             self.taken.remove(item)
@@ -169,3 +222,71 @@ class Queue(Service):
         """The visibility timeout of the oldest item ends, although its consumer may still work."""
         if self.taken:
             self.put(self.taken.pop(0))
+
+
+class ReceiptQueue(Service):
+    """A queue as SQS has one: each delivery has a receipt, and equal items stay apart.
+
+    An old receipt still works. So a consumer that has lost an item can acknowledge it, or can give it
+    back while another consumer has it. After `max_deliveries` an item goes to `dead_letters`, which
+    also keeps the states finite.
+    """
+
+    _quorate_guarantees = Queue._quorate_guarantees
+
+    max_deliveries = 3
+
+    def start(self) -> None:
+        #: Each item that is not acknowledged, and how often it was delivered, by its number.
+        self.items: dict[int, Any] = {}
+        self.deliveries: dict[int, int] = {}
+        #: The numbers of those that some consumer has, and that nobody else can get meanwhile.
+        self.taken: set[int] = set()
+        self.dead_letters: list[Any] = []
+        self.puts = 0
+
+    def put(self, item: Any) -> Any:
+        """Adds an item, even if an equal one is there."""
+        self.puts += 1
+        self.items[self.puts] = item
+        self.deliveries[self.puts] = 0
+
+    def take(self) -> Any:
+        """Returns a receipt and an item, or `None` if no item is ready.
+
+        It is any such item, or the oldest if the design assumes "ordered-delivery".
+        """
+        ready = sorted(number for number in self.items if number not in self.taken)
+        if not ready:
+            return None
+
+        has_choice = len(ready) > 1 and not self._guarantees("ordered-delivery")
+        number = self.any_of(ready) if has_choice else ready[0]
+        self.taken.add(number)
+        self.deliveries[number] += 1
+        return (number, self.deliveries[number]), self.items[number]
+
+    def acknowledge(self, receipt: tuple[int, int]) -> Any:
+        """Removes the item of a receipt, whoever has that item now."""
+        self._remove(receipt[0])
+
+    def give_back(self, receipt: tuple[int, int]) -> Any:
+        """Makes the item of a receipt ready again, whoever has that item now."""
+        self._release(receipt[0])
+
+    @action(fair=True)  # type: ignore[untyped-decorator]
+    def redeliver(self) -> None:
+        """The visibility timeout of an item ends, although its consumer may still work."""
+        if self.taken:
+            self._release(self.any_of(sorted(self.taken)))
+
+    def _release(self, number: int) -> None:
+        self.taken.discard(number)
+        if self.deliveries.get(number, 0) >= self.max_deliveries:
+            self.dead_letters.append(self.items[number])
+            self._remove(number)
+
+    def _remove(self, number: int) -> None:
+        self.items.pop(number, None)
+        self.deliveries.pop(number, None)
+        self.taken.discard(number)

@@ -64,6 +64,8 @@ pub(crate) struct Declaration {
     pub(crate) has_tasks: bool,
     /// Whether some class is replayed on an event loop (`_replay.py`).
     pub(crate) has_replay: bool,
+    /// Whether only random runs can check it, because replayed code needs the number of a clock.
+    pub(crate) is_only_sampled: bool,
     /// The name and the default of each setting of a replay, with what it means.
     replay_settings: Vec<(String, String, String)>,
     /// Whether a check may try smaller cases. It is false once the class has been refused in one.

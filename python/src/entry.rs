@@ -38,7 +38,7 @@ const HANDLER_COST: u64 = 16;
 const WAITING_HANDLER_COST: u64 = 64;
 
 /// The same if handlers are replayed. Most new steps then repeat all earlier ones of their process.
-const REPLAYED_HANDLER_COST: u64 = 256;
+const REPLAYED_HANDLER_COST: u64 = 512;
 
 /// A class and the session in which it is examined.
 #[derive(Clone)]
@@ -186,7 +186,9 @@ pub(crate) fn entry(
     entry.capabilities.handler_cost =
         if declaration.has_tasks { WAITING_HANDLER_COST } else { HANDLER_COST };
     if declaration.has_replay {
-        entry.capabilities.handler_cost = REPLAYED_HANDLER_COST;
+        // A random run goes on from the process that its last step has left, and repeats nothing.
+        entry.capabilities.handler_cost =
+            if declaration.is_only_sampled { WAITING_HANDLER_COST } else { REPLAYED_HANDLER_COST };
         entry.own_bounds = Some(OwnBounds(Arc::new(move || {
             let phrases = Python::attach(|py| bounds_met.call0(py)?.extract(py));
             phrases.expect("`Subject.bounds_met` only sorts some strings")

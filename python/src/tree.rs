@@ -559,6 +559,12 @@ fn object_term(class: &Tree, content: &Tree, form: Form) -> Term {
         Some(Kind::Tuple) => {
             let names = if form == Form::Exact { field_names } else { &[] };
             for (index, field) in content.children().iter().enumerate() {
+                // The attributes of a library's exception would bury its message.
+                let is_of_exception =
+                    field.children().first().map(Tree::text) == Some("(attributes)");
+                if is_of_exception && form == Form::Shown && index > 0 {
+                    continue;
+                }
                 fields.push((names.get(index).copied().unwrap_or(""), field.to_term(form)));
             }
         }

@@ -1,11 +1,14 @@
 """The loop of an adapter for `quorate check --node`. Copy this file beside yours.
 
+An `AsyncNode` also needs `quorate_loop.py`, or the package `quorate-check`.
+
 Derive from `Node` or `AsyncNode`, and call `serve`. The lines are described in docs/line-protocol.md.
 """
 
 import asyncio
 import collections
 import enum
+import functools
 import itertools
 import math
 import os
@@ -99,92 +102,71 @@ class Node:
         _store("disk", self.describe())
 
 
-class EventLoop(asyncio.AbstractEventLoop):
-    """An event loop without sockets and threads. Unless its node has a `CLOCK`, its time passes only
-    when a timer fires."""
-
-    def __init__(self, seed):
-        self.now, self.ready, self.timers, self.errors = 0.0, collections.deque(), {}, []
-        self.numbers, self.tasks = itertools.count(), set()
-        self.random = random.Random(seed).getstate()
-
-    def time(self):
-        return self.now
-
-    def call_soon(self, callback, *arguments, context=None):
-        self.ready.append(handle := asyncio.Handle(callback, arguments, self, context))
-        return handle
-
-    call_soon_threadsafe = call_soon
-
-    def call_later(self, delay, callback, *arguments, context=None):
-        return self.call_at(self.now + delay, callback, *arguments, context=context)
-
-    def call_at(self, when, callback, *arguments, context=None):
-        """Names the timer after its callback, or after its task if it only sleeps or waits."""
-        task, owner = asyncio.current_task(self), callback
-        if task and getattr(callback, "__module__", "").startswith("asyncio"):
-            owner = task.get_coro()
-        handle = asyncio.TimerHandle(when, callback, arguments, self, context)
-        name = getattr(owner, "__name__", "callback")
-        self.timers[f"{name}/{next(self.numbers)}"] = handle
-        return handle
-
-    def create_future(self):
-        return asyncio.Future(loop=self)
-
-    def create_task(self, coroutine, **options):
-        self.tasks.add(task := asyncio.Task(coroutine, loop=self, **options))
-        return task
-
-    def run_in_executor(self, executor, function, *arguments):
-        async def run():
-            return function(*arguments)
-
-        return self.create_task(run())
-
-    def call_exception_handler(self, context):
-        if self.is_running() and "exception" in context:
-            self.errors.append(context["exception"])
-
-    def is_running(self):
-        return asyncio._get_running_loop() is self
-
-    def is_closed(self):
-        return False
-
-    def get_debug(self):
-        return False
-
-    def _timer_handle_cancelled(self, handle):
-        self.timers = {name: it for name, it in self.timers.items() if it is not handle}
-
-    def fire_timer(self, name):
-        """Lets the time pass until this timer fires."""
-        handle = self.timers.pop(name)
-        self.now = max(self.now, handle.when())
-        self.ready.append(handle)
-
-    def run_until_idle(self):
-        """Runs all callbacks that are ready, and raises the first exception that nobody has got."""
-        asyncio._set_running_loop(self)
-        random.setstate(self.random)
+@functools.cache
+def _event_loop_class():
+    """Returns the class of the loop of an `AsyncNode`. Only that needs the kit's second file."""
+    try:
+        from quorate_loop import EventLoop
+    except ModuleNotFoundError:
         try:
-            for count in itertools.count():
-                if not self.ready:
-                    break
-                elif count == CALLBACKS_MAX:
-                    raise RuntimeError("a task is busy for ever, and never waits for anything")
-                elif not (handle := self.ready.popleft()).cancelled():
-                    handle._run()
-        finally:
-            self.random = random.getstate()
-            asyncio._set_running_loop(None)
-        ended = [task for task in self.tasks if task.done()]
-        self.tasks.difference_update(ended)
-        self.errors += [task.exception() for task in ended if task._log_traceback]
-        if self.errors:
-            raise min(self.errors, key=repr)
+            from quorate._event_loop import EventLoop
+        except ModuleNotFoundError:
+            sys.exit("an AsyncNode needs quorate_loop.py: copy it from beside quorate_node.py")
+
+    class NodeLoop(EventLoop):
+        """Unless its node has a `CLOCK`, its time passes only when a timer fires."""
+
+        def __init__(self, seed):
+            super().__init__()
+            self.timers, self.timer_numbers = {}, itertools.count()
+            self.random = random.Random(seed).getstate()
+
+        def add_timer(self, handle, delay):
+            """Names the timer after its callback, or after its task if it only sleeps or waits."""
+            task, owner = asyncio.current_task(self), handle._callback
+            if task and getattr(owner, "__module__", "").startswith("asyncio"):
+                owner = task.get_coro()
+            name = getattr(owner, "__name__", "callback")
+            self.timers[f"{name}/{next(self.timer_numbers)}"] = handle
+
+        def remove_timer(self, handle):
+            self.timers = {name: it for name, it in self.timers.items() if it is not handle}
+
+        def run_in_executor(self, executor, function, *arguments):
+            async def run():
+                return function(*arguments)
+
+            return self.create_task(run())
+
+        def fire_timer(self, name):
+            """Lets the time pass until this timer fires."""
+            handle = self.timers.pop(name)
+            self.now = max(self.now, handle.when())
+            self.ready.append(handle)
+
+        def run_until_idle(self):
+            """Runs all callbacks that are ready, and raises an exception that nobody has got."""
+            asyncio._set_running_loop(self)
+            random.setstate(self.random)
+            try:
+                for count in itertools.count():
+                    if not self.ready:
+                        break
+                    if count == CALLBACKS_MAX:
+                        raise RuntimeError("a task is busy for ever, and never waits for anything")
+                    self.run_callback()
+            finally:
+                self.random = random.getstate()
+                asyncio._set_running_loop(None)
+
+            for task in [task for task in self.tasks if task.done()]:
+                del self.tasks[task]
+                if task._log_traceback:
+                    self.errors.append(task.exception())
+            if self.errors:
+                raise min(self.errors, key=repr)
+
+    return NodeLoop
 
 
 class AsyncNode(Node):
@@ -198,7 +180,7 @@ class AsyncNode(Node):
     EXACT_DURATIONS = True
 
     def __init__(self, me, n, disk):
-        self.loop = EventLoop(seed=me)
+        self.loop = _event_loop_class()(seed=me)
         self._do(self.start, me, n, disk)
 
     def say(self, line):

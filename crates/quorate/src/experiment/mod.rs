@@ -75,6 +75,9 @@ use crate::task::Task;
 /// [`NoRepeatedRequests`]: quorate_kernel::Assumption::NoRepeatedRequests
 pub const REPEAT_REQUESTS: &str = "repeat_requests";
 
+/// The parameters that bound the replay of Python code (decision 0082).
+const REPLAY_SETTINGS: [&str; 3] = ["max_iterations", "max_overlaps", "max_cancellations"];
+
 /// A valid [`Question`], with what it leaves open taken from its protocol. Every engine gets one.
 /// It dereferences to the protocol.
 #[derive(Clone, Debug)]

@@ -13,7 +13,7 @@
 
 use quorate_kernel::{Inputs, Links, Process};
 
-use crate::experiment::{Experiment, REPEAT_REQUESTS};
+use crate::experiment::{Experiment, REPEAT_REQUESTS, REPLAY_SETTINGS};
 use crate::phrase::count;
 use crate::question::{Fairness, Max, Question};
 
@@ -50,7 +50,9 @@ impl Experiment {
         let mut parameters = subject.set.clone();
         if !is_of_one_run {
             premises.extend(self.input_premise());
-            for parameter in self.descriptor.parameters {
+            // The bounds of a replay are named if a run meets them.
+            let declared = self.descriptor.parameters.iter();
+            for parameter in declared.filter(|parameter| !REPLAY_SETTINGS.contains(&parameter.key)) {
                 // The first value of a parameter is its default.
                 parameters.entry(parameter.key.into()).or_insert(parameter.values[0].into());
             }

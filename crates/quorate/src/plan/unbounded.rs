@@ -61,6 +61,9 @@ use crate::work::Work;
 pub(super) const SEARCHED_UNASKED: u16 = 6;
 /// The work of the random runs that tell early whether anything breaks.
 pub(super) const PROBE: Work = Work::EVENT.times(20_000);
+/// The same for code that is replayed. Its states never merge, so random runs reach a deep bug long
+/// before a breadth-first search does, and the usual work would pay for only one or two of them.
+const REPLAY_PROBE: Work = PROBE.times(16);
 /// The work of a search that ends before a smaller case would be worth its start.
 const SMALL: Work = Work::STATE.times(150_000);
 /// The work of the last search for a question that has no other proof.
@@ -158,7 +161,9 @@ impl<'a> Stages<'a> {
         };
 
         if !scheduler.ledger.is_proved() {
-            scheduler.run("probe", asked, Engine::Probe, Some(PROBE))?;
+            let is_replayed = asked.own_bounds.is_some();
+            let work = if is_replayed { REPLAY_PROBE } else { PROBE };
+            scheduler.run("probe", asked, Engine::Probe, Some(work))?;
             // If the probe has a counterexample, the search only looks for a shorter one.
             let is_answered = !scheduler.ledger.is_clean();
             let work = if is_answered || self.has_monotone { BRIEF } else { first_work(asked) };

@@ -1,0 +1,1 @@
+../../../python/quorate/_event_loop.py
