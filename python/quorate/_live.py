@@ -53,7 +53,10 @@ from ._timeline import Bound, Timeline
 GO_ON = "resume the event loop"
 
 #: The most callbacks of one step. A longer cascade counts as a loop that waits by `sleep(0)`.
-CALLBACKS_MAX = 2000
+CALLBACKS_MAX = 200
+
+#: The most callbacks of each further step of such a loop.
+SPINNING_CALLBACKS_MAX = 20
 
 #: What is repeated outside a `while` loop may happen so many times as often as one in it.
 REPEATS_PER_ITERATION = 8
@@ -64,10 +67,7 @@ COPIES_MAX = 2
 #: The ticks of the engines in a second.
 TICKS = 1_000_000
 
-#: Without bounds on delays, a timer is at most so late, unless the order of events rules that out.
-LATE_TICKS = 100
-
-#: Without bounds on delays, a message takes one of these times, unless a timer is due earlier.
+#: Without bounds on delays, a search lets one of these times pass before a reading.
 SHORT_WAIT_TICKS = TICKS // 1000
 LONG_WAIT_TICKS = 3600 * TICKS
 
@@ -123,6 +123,8 @@ class _Timer:
     moment: int | None = None
     #: Whether the engines know of it.
     is_running: bool = False
+    #: By how much the engines' timer is longer, so that it fires after those that were set earlier.
+    extra_ticks: int = 0
     #: The moment of the `Timeline` at which it was set.
     set_at: int = 0
 
@@ -350,7 +352,7 @@ class Live(_virtual.World):
         if earliest == latest:
             return earliest / TICKS
 
-        # A search tries a very short wait, and the longest that the timers admit.
+        # A search tries a very short wait, and a very long one.
         ticks = earliest
         is_open = latest - earliest > SHORT_WAIT_TICKS
         if self._is_timed or (is_open and not (self._can_choose() or self._has_floats)):
@@ -378,19 +380,6 @@ class Live(_virtual.World):
         holds = bool(self.step.pick("any_of", (True, False)))
         self._timeline.add(bound if holds else bound.negated())
         return holds
-
-    def _advance(self, fired: _Timer | None) -> None:
-        """Lets time pass until an event comes: the timer that has `fired`, or else any other."""
-        timeline = self._timeline
-        timeline.advance()
-        if fired and fired.at is None:
-            timeline.add(Bound(fired.set_at, timeline.now, -fired.ticks - 1))
-        # With bounds on delays, a process may also pause, and its timers are then late.
-        if self._is_timed:
-            return
-        for timer in (*self._timers, fired):
-            if timer and timer.at is None:
-                timeline.expect(Bound(timeline.now, timer.set_at, timer.ticks + LATE_TICKS))
 
     def need_numbers(self) -> NoReturn:
         error = NeedsNumbers("This needs the number of a time.", running_place())
@@ -547,9 +536,14 @@ class Live(_virtual.World):
         effects: list[tuple[Any, ...]] = []
         for timer in self._timers:
             if not timer.is_running and (not is_stopped or self.is_spinning):
+                # The engines let a timer overtake an equally long one, which `asyncio` never does.
+                equals = [it for it in self._timers if it.is_running and it.ticks == timer.ticks]
+                if timer.moment is not None and equals:
+                    timer.extra_ticks = 1 + max(it.extra_ticks for it in equals)
                 timer.is_running = True
                 if timer.at is None or timer.at == -math.inf:
-                    effects.append(("set_timer", name_of(timer.name), timer.ticks))
+                    ticks = timer.ticks + timer.extra_ticks
+                    effects.append(("set_timer", name_of(timer.name), ticks))
                 else:
                     effects.append(("set_timer_at", name_of(timer.name), timer.at))
             if timer.is_running:
@@ -817,17 +811,14 @@ class Live(_virtual.World):
         self.marks = []
         self.effects = []
         self._is_time_open = not is_overlap or self.is_spinning
-        timers = self._timers
-        self._timers = list(timers)
         if call.handler == "start":
             self._boot()
         if not self._poll_own_event(call, arguments):
             self._count_event(call, arguments)
             self._add_polled(self._begin, call, arguments)
 
-        fired = next((timer for timer in timers if timer not in self._timers), None)
-        if self._is_time_open or fired:
-            self._advance(fired)
+        if self._is_time_open:
+            self._timeline.advance()
         if self._has_engine_clock:
             self._engine_ticks = read_engine_clock(self.step)
 
@@ -898,6 +889,9 @@ class Live(_virtual.World):
                 self._timers.remove(timer)
                 self._running_timers.discard(name)
                 self._is_time_open = False
+                self._timeline.advance()
+                if timer.at is None:
+                    self._timeline.add(Bound(timer.set_at, self._timeline.now, -timer.ticks - 1))
                 self._polled += timer.handles
                 return True
         return False
@@ -1095,12 +1089,15 @@ class Live(_virtual.World):
         return False
 
     def spin(self) -> None:
-        """Notes that a cascade has had `CALLBACKS_MAX` callbacks more, and has not ended."""
+        """Notes that a cascade has had as many callbacks as one step may, and has not ended."""
         self.is_spinning = True
-        self._count("spin", self._bounds.iterations, "step", self._spinning_place)
+        self._counts["spin"] += 1
+        if self._counts["spin"] > self._bounds.iterations:
+            self.exceed(self.bound_on_spinning())
 
-    def _spinning_place(self) -> str:
-        return f"of {CALLBACKS_MAX:,} callbacks in the busy loop at {shown(self.last_place())}"
+    def bound_on_spinning(self) -> str:
+        """Returns the phrase for the bounds on a cascade that does not end."""
+        return f"{self._bounds.iterations} interruptions of the busy loop at {shown(self.last_place())}"
 
     def last_place(self) -> Place | None:
         """Returns the line at which the task that has run last is waiting, if one is."""
@@ -1143,7 +1140,7 @@ class Live(_virtual.World):
                     task.cancel()
                 if not loop.tasks:
                     break
-                for _ in range(CALLBACKS_MAX // 10):
+                for _ in range(CALLBACKS_MAX):
                     if not loop.ready:
                         break
                     with contextlib.suppress(SystemExit, KeyboardInterrupt):

@@ -40,7 +40,7 @@ from ._errors import (
 )
 from ._handlers import Call, Handlers, Result
 from ._instants import Suspended, with_answers
-from ._live import CALLBACKS_MAX, GO_ON, Live, read_engine_clock, running_place
+from ._live import CALLBACKS_MAX, GO_ON, SPINNING_CALLBACKS_MAX, Live, read_engine_clock, running_place
 from ._objects import Record, Unfreezable, attributes_of
 from ._tasks import ABANDONED, INCARNATION, REQUESTS, RESUMABLE, Reply
 
@@ -82,6 +82,8 @@ class History:
     draws: tuple[int, ...]
     #: The number of callbacks that have run since the event.
     callbacks: int
+    #: Whether the step has stopped there by a choice.
+    is_chosen_stop: bool = False
     #: What the process has done and become. A repetition must give the same.
     outcome: _core.Frozen | None = None
     #: The calls whose replies it awaits.
@@ -145,6 +147,16 @@ class _Attempt(NamedTuple):
     overshot: int | None
 
 
+class _Stop(NamedTuple):
+    """Where a step ends within its cascade."""
+
+    #: The number of callbacks since the event, or `None` if the step ends where its attempt has.
+    callbacks: int | None
+    is_chosen: bool
+    #: The phrase for the bound that it is beyond, if there is one.
+    beyond: str | None = None
+
+
 class Replayer:
     """The steps of the replayed processes in one group and one model."""
 
@@ -185,7 +197,7 @@ class Replayer:
                 )
                 self._refuse_hidden(live, mistakes)
                 draw_count = len(step.draws)
-                stop = self._choose_stop(call, attempt)
+                stop = self._choose_stop(call, history, attempt)
             except (ProtocolError, Cancelled):
                 live.close()
                 raise
@@ -197,14 +209,13 @@ class Replayer:
             finally:
                 self._subject.inspection.check_shared(call.handler)
 
-            is_chosen = stop != attempt.overshot
-            if stop is not None:
+            if stop.callbacks is not None:
                 live.close()
-                live = self._again(call, history, step.draws[:draw_count], stop)
+                live = self._again(call, history, step.draws[:draw_count], stop.callbacks)
                 draw_count = len(live.step.draws)
 
             points |= self._changes(live)
-            state, effects = self._conclude(call, history, live, draw_count, is_chosen)
+            state, effects = self._conclude(call, history, live, draw_count, stop)
             return (state, effects, step.draws, None), points
 
     def _goes_on(self, call: Call) -> bool:
@@ -332,7 +343,8 @@ class Replayer:
             if watch and watch.has_missed_a_state():
                 return _Attempt(live, step, first, len(live.marks) - 1)
 
-            if len(live.marks) % CALLBACKS_MAX == 0 and not live.is_idle():
+            most = SPINNING_CALLBACKS_MAX if live.is_spinning else CALLBACKS_MAX
+            if len(live.marks) % most == 0 and not live.is_idle():
                 live.spin()
                 if callbacks is None:
                     break
@@ -344,25 +356,31 @@ class Replayer:
             if place and not live.is_pending(mistake):
                 raise _diagnosis.hidden_mistake(mistake, place)
 
-    def _choose_stop(self, call: Call, attempt: _Attempt) -> int | None:
-        """Returns the number of callbacks at which a step stops, or `None` if that is where it is."""
+    def _choose_stop(self, call: Call, history: History | None, attempt: _Attempt) -> _Stop:
+        """Chooses where a step stops: where it must, or before a turn that an event could join."""
         live, step, first, overshot = attempt
+        usual = _Stop(overshot, is_chosen=False)
         foreign = [index for index, mark in enumerate(live.marks) if mark.is_foreign]
-        if len(foreign) < 2 or live.is_spinning:
-            return overshot
+        # The step that has chosen the last stop could have chosen each later one too.
+        was_offered = self._goes_on(call) and history is not None and history.is_chosen_stop
+        if len(foreign) < 2 or was_offered:
+            return usual
 
         # After its last foreign callback, an event might as well come when the loop is idle.
         end = foreign[-1] + 1 if overshot is None else overshot
         start = first + 1 if self._goes_on(call) else 0
-        stops = [index for index in range(start, end) if live.marks[index].may_be_overlapped]
-        if not live.may_overlap_again():
-            # A search only needs to learn that the bound has kept it from some run.
-            stops = stops[len(stops) // 2 :][:1]
+        turns = [index for index in range(start, end) if live.marks[index].may_be_overlapped]
+        stops = [_Stop(turn, is_chosen=True) for turn in turns]
         if not stops:
-            return overshot
+            return usual
 
-        index = step.pick("any_of", range(len(stops) + 1))
-        return stops[index - 1] if index else overshot
+        # Beyond a bound, one stop is enough to tell a search that it has missed some run.
+        middle = stops[len(stops) // 2]
+        if not live.may_overlap_again():
+            stops = [middle._replace(beyond=live.bound_on_overlaps())]
+        elif live.is_spinning:
+            stops = [middle._replace(beyond=live.bound_on_spinning())]
+        return step.pick("any_of", [usual, *stops])
 
     def _again(self, call: Call, history: History | None, draws: list[Any], stop: int) -> Live:
         """Takes a step once more with the same choices, and stops it after so many callbacks."""
@@ -386,7 +404,7 @@ class Replayer:
         return self._codec.freeze((tuple(live.effects), attributes, live.summary()))
 
     def _conclude(
-        self, call: Call, earlier: History | None, live: Live, draw_count: int, is_stopped_by_choice: bool
+        self, call: Call, earlier: History | None, live: Live, draw_count: int, stop: _Stop
     ) -> tuple[_core.Frozen, _core.Frozen]:
         """Returns the state and the effects after a step, and records its history.
 
@@ -404,10 +422,7 @@ class Replayer:
             message = f"A condition of q.until has raised {type(error).__name__}: {error}"
             raise ProtocolError(message, self._subject.head(call.handler)) from error
 
-        # The only purpose of a stop by choice is an overlap, so it needs room for one.
-        beyond = live.beyond
-        if beyond is None and is_stopped_by_choice and not live.may_overlap_again():
-            beyond = live.bound_on_overlaps()
+        beyond = live.beyond or stop.beyond
         if beyond is not None:
             attributes[BEYOND_BOUNDS] = True
             if BEYOND_BOUNDS not in attributes_of(self._codec, call.state):
@@ -422,12 +437,12 @@ class Replayer:
         event = call
         if earlier is not None and self._goes_on(call):
             event, draws, earlier = earlier.event, (*earlier.draws, *draws), earlier.earlier
-        history = History(self, earlier, event, draws, len(live.marks))
+        history = History(self, earlier, event, draws, len(live.marks), stop.is_chosen)
         history.outcome = self._outcome(live)
         history.calls = frozenset(live.calls)
 
         beginning = earlier.name if earlier else (self._handlers.identity, event.me, event.state)
-        key = (beginning, event.handler, event.arguments, draws, history.callbacks)
+        key = (beginning, event.handler, event.arguments, draws, history.callbacks, stop.is_chosen)
         known = self._subject.histories.add(history, self._codec.freeze(key))
         if known.outcome != history.outcome:
             raise self._divergence(history, live)

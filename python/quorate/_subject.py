@@ -73,10 +73,10 @@ class Subject(Declaration):
     def _adapt_to(self, error: NeedsReplay) -> bool:
         """Changes how the role at fault is run. Returns false if that cannot avoid the error."""
         roles = (self.members, *self.roles)
-        try:
-            reached = Inspection([], [root for role in roles for root in roots_of(role)])
-        except ProtocolError:
+        if self.in_rounds or self.is_graded:
             return False
+        # If this raises an error, no replay can avoid that one.
+        reached = Inspection([], [root for role in roles for root in roots_of(role)])
         if not self.may_be_replayed(reached):
             return False
 

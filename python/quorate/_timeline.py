@@ -1,9 +1,9 @@
 """What a replayed process knows of the times of its events, without any number for them.
 
 A *moment* is the time of one event on the clock of its process, in *ticks* of a microsecond. Moment
-0 is the time 0. If delays have no bound, a message may come after any time, so the
-moments are unknowns. All that is known of them are bounds on their differences: from timers, and
-from the comparisons that the code has made. A comparison that those bounds do not decide is a choice,
+0 is the time 0. If delays have no bound, a message may come after any time, and a timer
+may be late, so the moments are unknowns. All that is known of them are bounds on their differences:
+from timers, which are never early, and from the comparisons that the code has made. A comparison that those bounds do not decide is a choice,
 and a search tries both results. So it covers all times, as a zone does (decision 0081).
 """
 
@@ -37,9 +37,6 @@ class Timeline:
         self.now = 1
         #: For each moment, the others that are at most so many ticks after it.
         self._edges: dict[int, dict[int, int]] = collections.defaultdict(dict)
-        #: The bounds that are not among those edges yet, each with whether it is certain. Most code
-        #: never compares any times.
-        self._pending: list[tuple[Bound, bool]] = []
         #: The moments whose times are known.
         self._fixed: dict[int, int] = {0: 0}
         self.fix(1, boot_ticks)
@@ -51,15 +48,8 @@ class Timeline:
 
     def add(self, bound: Bound) -> None:
         """Adds a bound that the earlier ones admit."""
-        self._pending.append((bound, True))
-
-    def expect(self, bound: Bound) -> None:
-        """Adds a bound, unless the earlier ones rule it out.
-
-        A timer is expected to be on time. But the engines know only durations, so they may also fire
-        it late, after an event that a comparison has placed beyond its deadline.
-        """
-        self._pending.append((bound, False))
+        edges = self._edges[bound.earlier]
+        edges[bound.later] = min(bound.ticks, edges.get(bound.later, bound.ticks))
 
     def fix(self, moment: int, ticks: int) -> None:
         """Gives a moment a time that is within its `span`."""
@@ -71,24 +61,15 @@ class Timeline:
         """Returns the earliest and the latest time of a moment. The latest may be infinite."""
         if moment in self._fixed:
             return self._fixed[moment], self._fixed[moment]
-        self._add_pending()
         return -int(self._distance(moment, 0)), self._distance(0, moment)
 
     def decides(self, bound: Bound) -> bool | None:
         """Returns whether a bound holds, or `None` if some times meet it and others do not."""
         if abs(bound.ticks) > _TICKS_MAX:
             return bound.ticks > 0
-        self._add_pending()
         if self._implies(bound):
             return True
         return False if self._implies(bound.negated()) else None
-
-    def _add_pending(self) -> None:
-        for bound, is_certain in self._pending:
-            if is_certain or not self._implies(bound.negated()):
-                edges = self._edges[bound.earlier]
-                edges[bound.later] = min(bound.ticks, edges.get(bound.later, bound.ticks))
-        self._pending.clear()
 
     def _implies(self, bound: Bound) -> bool:
         return self._distance(bound.earlier, bound.later) <= bound.ticks

@@ -11,6 +11,7 @@ against accidents, and is no sandbox: an extension in C can do what it likes.
 
 from __future__ import annotations
 
+import _thread
 import asyncio
 import concurrent.futures
 import contextlib
@@ -129,13 +130,13 @@ class _Thread(threading.local):
     world: World | None = None
 
 
-_thread = _Thread()
+_here = _Thread()
 
 
 def enter(world: World | None) -> World | None:
     """Gives this thread a world, and returns the one that it had."""
-    outer = _thread.world
-    _thread.world = world
+    outer = _here.world
+    _here.world = world
     return outer
 
 
@@ -144,14 +145,14 @@ def _world() -> World | None:
 
     A module is imported only once, so what it does then must not be a part of any step.
     """
-    if _thread.world is None:
+    if _here.world is None:
         return None
     frame: types.FrameType | None = sys._getframe()
     while frame is not None:
         if frame.f_code.co_filename.startswith("<frozen importlib"):
             return None
         frame = frame.f_back
-    return _thread.world
+    return _here.world
 
 
 class Time:
@@ -328,9 +329,19 @@ def _clock_ns(start: int) -> Callable[[World], Any]:
     return read
 
 
-def _of_now(real: Callable[..., Any]) -> Callable[..., Any]:
-    """Returns the virtual form of a function such as `time.gmtime`, whose default is now."""
-    return lambda world, seconds=None: real(_wall_number(world) if seconds is None else seconds)
+def _wrapping(real: Callable[..., Any], adapt: Callable[..., Any]) -> _StandIn:
+    """Returns a stand-in that calls the real function, with the first argument that `adapt` gives."""
+    # A closure over `real` itself would get the stand-in in its place, like any other.
+    kept = (real,)
+
+    def virtual(world: World, given: Any = None, **options: Any) -> Any:
+        return kept[0](adapt(world, given), **options)
+
+    return _StandIn(real, virtual)
+
+
+def _seconds_or_now(world: World, seconds: Any) -> float:
+    return _wall_number(world) if seconds is None else float(seconds)
 
 
 def _sleep(world: World, seconds: float) -> None:
@@ -359,9 +370,9 @@ def _uuid1(world: World, *_: Any, **__: Any) -> uuid.UUID:
     return uuid.UUID(bytes=world.unique_bytes(16), version=1)
 
 
-def _as_completed(real: Callable[..., Any]) -> Callable[..., Any]:
-    """Returns an `as_completed` that starts its coroutines in their order, and not by address."""
-    return lambda _, given, **options: real(list(map(asyncio.ensure_future, given)), **options)
+def _as_futures(_: World, awaitables: Any) -> list[Any]:
+    """Starts coroutines in their order. `as_completed` would start them by their addresses."""
+    return list(map(asyncio.ensure_future, awaitables))
 
 
 @functools.cache
@@ -375,14 +386,15 @@ def _stand_ins() -> tuple[_StandIn, ...]:
         _StandIn(os.getpid, lambda world: world.process_id()),
         _StandIn(random.random, _fraction),
         _StandIn(random.getrandbits, _bits),
+        _StandIn(_thread.start_new_thread, lambda world, *_: refuse_outside(world, "starts a thread")),
         _StandIn(uuid.uuid1, _uuid1),
-        _StandIn(asyncio.as_completed, _as_completed(asyncio.as_completed)),
+        _wrapping(asyncio.as_completed, _as_futures),
     ]
     for name in ("monotonic", "perf_counter", "process_time"):
         stand_ins.append(_StandIn(getattr(time, name), _clock(MONOTONIC_START)))
         stand_ins.append(_StandIn(getattr(time, f"{name}_ns"), _clock_ns(MONOTONIC_START)))
     for real in (time.gmtime, time.localtime, time.ctime):
-        stand_ins.append(_StandIn(real, _of_now(real)))
+        stand_ins.append(_wrapping(real, _seconds_or_now))
     return tuple(stand_ins)
 
 
@@ -436,6 +448,8 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
     # No event is audited if a socket or a thread that exists already is used.
     for name in ("send", "sendall", "sendfile", "recv", "recv_into", "recvfrom", "accept"):
         yield socket.socket, name, _refusing(getattr(socket.socket, name), "uses a real socket")
+    # Before Python 3.12, the start of a thread is not audited.
+    yield threading.Thread, "start", _refusing(threading.Thread.start, "starts a thread")
     pool = concurrent.futures.ThreadPoolExecutor
     yield pool, "submit", _refusing(pool.submit, "starts a thread")
 
@@ -443,8 +457,8 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
 
     def forget(coroutine: Any) -> None:
         # Outside of a step, the coroutines of abandoned replays are collected, which is no news.
-        if _thread.world is not None:
-            _thread.world.forget_coroutine(coroutine)
+        if _here.world is not None:
+            _here.world.forget_coroutine(coroutine)
         elif threading.current_thread() is threading.main_thread() and not _installed:
             warn(coroutine)
 

@@ -188,7 +188,7 @@ pub(crate) fn entry(
     if declaration.has_replay {
         // A random run goes on from the process that its last step has left, and repeats nothing.
         entry.capabilities.handler_cost =
-            if declaration.is_only_sampled { WAITING_HANDLER_COST } else { REPLAYED_HANDLER_COST };
+            REPLAYED_HANDLER_COST / if declaration.is_only_sampled { 4 } else { 1 };
         entry.own_bounds = Some(OwnBounds(Arc::new(move || {
             let phrases = Python::attach(|py| bounds_met.call0(py)?.extract(py));
             phrases.expect("`Subject.bounds_met` only sorts some strings")

@@ -147,6 +147,9 @@ impl NetworkRunner<'_> {
         let adapter =
             capabilities.has_opaque_states().then(|| self.instance.config.get::<Config>());
         let new_steps = || adapter.map_or(0, |config| config.session.take_new_steps());
+        // These runs go beyond the bounds of a replay, where each new step repeats a long history.
+        let replay_factor = if self.experiment.own_bounds.is_some() { 4 } else { 1 };
+
         run(Job {
             instance: &self.instance.as_dyn(),
             runner: &*self.simulator(),
@@ -155,7 +158,7 @@ impl NetworkRunner<'_> {
             clients: adapter.map(|config| config as &dyn Clients),
             seed: self.experiment.seed(),
             work: 0,
-            handler_cost: capabilities.handler_cost,
+            handler_cost: capabilities.handler_cost * replay_factor,
             has_tasks: adapter.is_some(),
             keeps_durations: adapter.is_some_and(|config| config.session.has_exact_durations()),
             // Each shorter run of a library has many steps that are new to its adapter.

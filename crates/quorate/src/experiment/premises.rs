@@ -52,7 +52,8 @@ impl Experiment {
             premises.extend(self.input_premise());
             // The bounds of a replay are named if a run meets them.
             let declared = self.descriptor.parameters.iter();
-            for parameter in declared.filter(|parameter| !REPLAY_SETTINGS.contains(&parameter.key)) {
+            for parameter in declared.filter(|parameter| !REPLAY_SETTINGS.contains(&parameter.key))
+            {
                 // The first value of a parameter is its default.
                 parameters.entry(parameter.key.into()).or_insert(parameter.values[0].into());
             }
