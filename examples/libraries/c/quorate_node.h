@@ -3,7 +3,9 @@
  *
  * The adapter keeps one node for each member, of which there are at most QUORATE_NODES_MAX. Each
  * must be deterministic, and share nothing with the others. Messages and disks are blocks of bytes
- * without pointers. The kit keeps copies of them under their texts, so they are never parsed. */
+ * without pointers. The kit keeps copies of them under their texts, so they are never parsed.
+ *
+ * In a test, quorate_play.h repeats a saved counterexample without Quorate. */
 #ifndef QUORATE_NODE_H
 #define QUORATE_NODE_H
 
@@ -171,6 +173,13 @@ static inline void quorate_handle(const struct quorate_library *library, char *r
     if (!quorate.is_replay) library->describe(me);
 }
 
+/* Handles one line, which it changes, and writes its answer. */
+static inline void quorate_answer(const struct quorate_library *library, char *line) {
+    quorate.is_replay = line[0] == '!';
+    if (!setjmp(quorate.after_panic)) quorate_handle(library, line + quorate.is_replay);
+    quorate_say(".");
+}
+
 /* Answers the lines of standard input until it ends. What the library prints goes to standard error. */
 static inline int quorate_serve(const struct quorate_library *library) {
     static char *line;
@@ -179,9 +188,7 @@ static inline int quorate_serve(const struct quorate_library *library) {
     dup2(STDERR_FILENO, STDOUT_FILENO);
     while (getline(&line, &capacity, stdin) > 0) {
         line[strcspn(line, "\n")] = 0;
-        quorate.is_replay = line[0] == '!';
-        if (!setjmp(quorate.after_panic)) quorate_handle(library, line + quorate.is_replay);
-        quorate_say(".");
+        quorate_answer(library, line);
         if (!quorate.is_replay) fflush(quorate.out);
     }
     return 0;

@@ -12,7 +12,11 @@
 // - `clock: true`: each event sets the clock of its node, as a lock or a lease needs.
 // - `timers: "all"`: time passes only when a timer fires.
 // - `timers: "earliest"`: the same, but only the earliest timer of a node can fire.
+//
+// The module is the function `serve(library)`. In a test, `await serve.play(library, path)` repeats
+// a saved counterexample without Quorate.
 
+const fs = require("node:fs");
 const readline = require("node:readline");
 
 const realSetImmediate = setImmediate;
@@ -71,8 +75,13 @@ class World {
   }
 }
 
-// Replaces the globals by those of the world that `world()` returns.
+// Replaces the globals by those of the world that `world()` returns. The result puts them back.
 function simulate(world) {
+  const timers = ["Timeout", "Interval", "Immediate"].flatMap((kind) => [`set${kind}`, `clear${kind}`]);
+  const places = [...timers, "Date"].map((name) => [globalThis, name]);
+  places.push([Date, "now"], [performance, "now"], [process, "hrtime"], [Math, "random"]);
+  const real = places.map(([owner, name]) => owner[name]);
+
   globalThis.setTimeout = (run, delay, ...parts) => world().schedule("timeout", run, delay, parts);
   globalThis.setInterval = (run, delay, ...parts) => world().schedule("interval", run, delay, parts);
   globalThis.clearTimeout = globalThis.clearInterval = (timer) => void world().timers.delete(timer?.name);
@@ -95,14 +104,16 @@ function simulate(world) {
   };
   process.hrtime.bigint = () => BigInt(Math.round(world().now * 1e6));
   Math.random = () => world().random();
+
+  return () => places.forEach(([owner, name], at) => (owner[name] = real[at]));
 }
 
 // The blanks let a long message be wrapped.
 const json = (value) => JSON.stringify(value ?? null, null, 1).replace(/\n */g, " ");
 
-module.exports = async function serve(library) {
+// Starts a group of nodes. `answer(line)` gives it a line, and `close()` puts the globals back.
+function open(library) {
   const { name, links, restarts, calls = [], joins, exactDurations, clock, timers, boot } = library;
-  globalThis.console = new console.Console(process.stderr);
   const nodes = [];
   let me = 0;
   let lines = [];
@@ -111,9 +122,15 @@ module.exports = async function serve(library) {
   const worlds = [];
   let reading = 0;
   let rejections = [];
+  let close = () => {};
   if (isSimulated) {
-    simulate(() => (worlds[me] ??= new World(0)));
-    process.on("unhandledRejection", (error) => rejections.push(error));
+    const restore = simulate(() => (worlds[me] ??= new World(0)));
+    const onRejection = (error) => rejections.push(error);
+    process.on("unhandledRejection", onRejection);
+    close = () => {
+      restore();
+      process.off("unhandledRejection", onRejection);
+    };
   }
 
   const out = {
@@ -172,7 +189,7 @@ module.exports = async function serve(library) {
     out.say(`disk ${json(await nodes[me].describe())}`);
   }
 
-  for await (const line of readline.createInterface({ input: process.stdin })) {
+  async function answer(line) {
     const isReplay = line.startsWith("!");
     const [verb, first, second, ...rest] = line.slice(Number(isReplay)).split(" ");
     lines = [];
@@ -193,6 +210,151 @@ module.exports = async function serve(library) {
       const panic = (error) => out.say(`panic ${String(error?.stack ?? error).split(/\n */, 2)}`);
       await (isReplay ? handled : handled.then(describe, panic));
     }
-    if (!isReplay) process.stdout.write([...lines, ".\n"].join("\n"));
+    return lines.join("\n");
   }
-};
+
+  return { answer, close };
+}
+
+// Answers the lines of standard input until it ends.
+async function serve(library) {
+  globalThis.console = new console.Console(process.stderr);
+  const { answer } = open(library);
+  for await (const line of readline.createInterface({ input: process.stdin })) {
+    const text = await answer(line);
+    if (!line.startsWith("!")) process.stdout.write(`${text}\n.\n`);
+  }
+}
+
+// Returns the first word and the rest.
+const split = (line) => line.match(/^([^ ]*) ?(.*)$/s).slice(1);
+
+// The first words of the lines that must stay as they were saved, if the file says `exact`.
+const COMPARED = ["send", "timer", "task", "done", "end", "reach", "members", "now"];
+
+class Player {
+  isExact = false;
+  traitors = [];
+  // The node that has the present event, what all clocks show, and each node's last answer.
+  me = 0;
+  clocks = [];
+  answers = [];
+  // How much more often each node has written each line `send` than in the saved run.
+  surplus = new Map();
+  // The first value of each key, the highest index so far, and that index as each read began.
+  values = new Map();
+  reached = 0;
+  reads = new Map();
+
+  // Returns what follows a keyword in each line of a node's last answer.
+  said(keyword, node = this.me) {
+    const lines = (this.answers[node] ?? []).map(split);
+    return lines.filter(([first]) => first === keyword).map(([, rest]) => rest);
+  }
+
+  // Returns the line of a saved event, or null if the event cannot happen any more.
+  asItCanHappen(event) {
+    const [verb, parts] = split(event);
+    const [first, rest] = split(parts);
+    if (verb === "recv") return this.surplus.get(`${first} send ${this.me} ${rest}`) >= 0 ? event : null;
+    if (verb === "timer" || verb === "task") {
+      return this.said(verb).some((line) => split(line)[0] === first) ? event : null;
+    }
+
+    // A repaired library may store something else, and restarts with that.
+    const [n, disk] = split(rest);
+    if (verb !== "boot" || ["-", ...this.said("unsynced")].includes(disk)) return event;
+    return `boot ${first} ${n} ${this.said("disk")[0] ?? disk}`;
+  }
+
+  // Compares the last answer with the saved one.
+  canGoOn(saved) {
+    const count = (answer, change) => {
+      const lines = answer.filter((line) => COMPARED.includes(split(line)[0])).sort();
+      for (const key of lines.map((line) => `${this.me} ${line}`)) {
+        this.surplus.set(key, (this.surplus.get(key) ?? 0) + change);
+      }
+      return lines.join("\n");
+    };
+    return count(this.answers[this.me], 1) === count(saved, -1) || !this.isExact;
+  }
+
+  // Returns the violation that the last answer shows, if any.
+  judge() {
+    const me = this.me;
+    for (const why of this.said("error")) throw new Error(`the adapter reports an error: ${why}`);
+    if (this.traitors.includes(me)) return null;
+    for (const why of this.said("panic")) return `no-panic: p${me} panics ${why}`;
+
+    for (const [key, value] of this.said("agree").map(split)) {
+      if (!this.values.has(key)) this.values.set(key, [value, me]);
+      const [first, by] = this.values.get(key);
+      if (first !== value) return `agreement: p${by} says ${key} = ${first}, and p${me} says ${key} = ${value}`;
+    }
+
+    // What a step reaches counts last, because the order of its lines means nothing.
+    for (const id of this.said("begin")) this.reads.set(id, this.reached);
+    for (const [id, index] of this.said("end").map(split)) {
+      const due = this.reads.get(id);
+      if (Number(index) < due) {
+        return `fresh-reads: read ${id} ends at ${index} on p${me}, but a node had reached ${due} before it began`;
+      }
+    }
+    this.reached = Math.max(this.reached, ...this.said("reach").map(Number));
+
+    for (const rival of this.clocks.keys()) {
+      if (rival === me || this.traitors.includes(rival)) continue;
+      const key = this.held(me).find((key) => this.held(rival).includes(key));
+      if (key) return `mutual-exclusion: p${rival} and p${me} hold ${key}`;
+    }
+    return null;
+  }
+
+  // Returns the keys that a node holds during the present event.
+  held(node) {
+    const holds = this.said("holds", node).map(split);
+    return holds.filter(([, until]) => this.clocks[node] < Number(until || Infinity)).map(([key]) => key);
+  }
+}
+
+// Gives the events of a file from `quorate check --trace FILE.lines` to new nodes, and returns how
+// many have happened. The run ends early if the library now acts so that it cannot go on. It throws
+// if the nodes violate a requirement, or the file has no events.
+async function play(library, path) {
+  const lines = fs.readFileSync(path, "utf8").split(/\r?\n/);
+  if (!lines.some((line) => line.startsWith("> boot "))) {
+    throw new Error(`${path} has no events: save a run with --trace FILE.lines`);
+  }
+
+  const { answer, close } = open(library);
+  const player = new Player();
+  let played = 0;
+  let saved = [];
+  try {
+    for (const [index, line] of lines.entries()) {
+      const [keyword, rest] = split(line);
+      let violation = null;
+      if (line.startsWith("> !")) {
+        if (rest.startsWith("!use ")) player.me = Number(split(rest)[1]);
+        await answer(rest);
+      } else if (keyword === ">") {
+        const event = player.asItCanHappen(rest);
+        if (event === null) break;
+        player.answers[player.me] = (await answer(event)).split("\n");
+        [played, saved, violation] = [played + 1, [], player.judge()];
+      } else if (keyword === "." && !player.canGoOn(saved)) break;
+      else if (keyword === "exact") player.isExact = true;
+      else if (keyword === "traitor") player.traitors.push(Number(rest));
+      else if (keyword === "clocks") player.clocks = rest.split(" ").map(Number);
+      else if (keyword === "stuck") violation = rest;
+      else saved.push(line);
+
+      if (violation) throw new Error(`${path}:${index + 1}: violated: ${violation}`);
+    }
+  } finally {
+    close();
+  }
+  return played;
+}
+
+module.exports = Object.assign(serve, { play });

@@ -1,5 +1,6 @@
 /* The node of the test of the kits: see test.sh. */
 #include "../c/quorate_node.h"
+#include "../c/quorate_play.h"
 
 #include <assert.h>
 
@@ -30,7 +31,10 @@ static void task(int me, const char *name) {
 }
 
 static void call(int me, const char *name, int member, int id) {
-    if (member == QUORATE_NOBODY) quorate_say("now %s %d", name, id);
+    char lines[200] = "";
+    for (size_t i = 4; i < strlen(name); i++) lines[i - 4] = name[i] == '_' ? ' ' : name[i] == '+' ? '\n' : name[i];
+    if (!strncmp(name, "say_", 4)) quorate_say("%s", lines);
+    else if (member == QUORATE_NOBODY) quorate_say("now %s %d", name, id);
     else quorate_say("now %s %d p%d", name, id, member);
 }
 
@@ -44,7 +48,12 @@ static void describe(int me) {
     quorate_disk(text, &nodes[me].count, sizeof(int));
 }
 
-int main(void) {
-    return quorate_serve(&(struct quorate_library){
-        "story 1.0", "tcp", "put remove:member", true, true, true, boot, receive, timer, task, call, describe, true});
+int main(int count, char **arguments) {
+    const struct quorate_library library = {
+        "story 1.0", "tcp", "put remove:member", true, true, true, boot, receive, timer, task, call, describe, true};
+    if (count == 1) return quorate_serve(&library);
+
+    int played = quorate_play(&library, arguments[1]);
+    if (played >= 0) printf("played %d\n", played);
+    return played < 0;
 }

@@ -1,5 +1,7 @@
 // The node of the test of the kits: see test.sh.
-require("../javascript/quorate-node.js")({
+const serve = require("../javascript/quorate-node.js");
+
+const library = {
   name: "story 1.0",
   links: "tcp",
   calls: ["put", "remove:member"],
@@ -22,7 +24,10 @@ require("../javascript/quorate-node.js")({
           count += 10;
         }
       },
-      call: (name, id, member) => out.say(`now ${name} ${id}${member === undefined ? "" : ` p${member}`}`),
+      call(name, id, member) {
+        if (name.startsWith("say_")) out.say(name.slice(4).replaceAll("_", " ").replaceAll("+", "\n"));
+        else out.say(`now ${name} ${id}${member === undefined ? "" : ` p${member}`}`);
+      },
       describe() {
         out.say(`state ${me} of ${n}`);
         out.unsynced(count + 1);
@@ -30,4 +35,13 @@ require("../javascript/quorate-node.js")({
       },
     };
   },
-});
+};
+
+if (process.argv[2]) {
+  serve.play(library, process.argv[2]).then((played) => {
+    // The real timers and the real clock must be back.
+    setTimeout(() => Date.now() > 1e12 && console.log("played", played), 1);
+  });
+} else {
+  serve(library);
+}

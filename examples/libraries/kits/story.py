@@ -1,5 +1,6 @@
 """The node of the test of the kits: see test.sh."""
 
+import sys
 import time
 
 import quorate_node
@@ -28,6 +29,8 @@ class Member(quorate_node.Node):
             self.count += 10
 
     def call(self, name, id, member=None):
+        if name.startswith("say_"):
+            return self.say(name[4:].replace("_", " ").replace("+", "\n"))
         self.say(f"now {name} {id}" + ("" if member is None else f" p{member}"))
 
     def label(self, count):
@@ -39,4 +42,10 @@ class Member(quorate_node.Node):
         return self.count
 
 
-quorate_node.serve(Member)
+if len(sys.argv) > 1:
+    try:
+        print("played", quorate_node.play(Member, sys.argv[1]))
+    finally:
+        assert time.time() > 1e9, "the real clock is back"
+else:
+    quorate_node.serve(Member)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Gives the same events to one small node in each language. story.txt has them after `>`, with the
-# answers that each kit must give. The kit for Rust gets them in the tests of its crate.
+# answers that each kit must give. Then the node plays each file in saved_runs.txt. The kit for Rust
+# gets both in the tests of its crate.
 #
 #     examples/libraries/kits/test.sh python|javascript|c|go
 set -euo pipefail
@@ -19,4 +20,13 @@ go) go -C ../go vet ./node ./story && go -C ../go build -o "${node[0]}" ./story 
 esac
 sed -n 's/^> //p' story.txt | "${node[@]}" | sed -E 's/^(panic|error) .+/\1/' |
     diff <(grep -v '^> ' story.txt) -
+
+awk -v folder="$scratch" '/^== / { file = folder "/" NR ".lines" } file { print > file }' saved_runs.txt
+for file in "$scratch"/*.lines; do
+    wanted="$(sed -n '1s/^== //p' "$file")"
+    sed -i '1s/.*//' "$file"
+    result="$("${node[@]}" "$file" 2>&1)" && status=passes || status=fails
+    [[ "$status $result" == "passes $wanted" || "$status" == fails && "$result" == *"$wanted"* ]] ||
+        { echo "saved_runs.txt:$(basename "$file" .lines): expected \"$wanted\", but it $status: $result" && exit 1; }
+done
 echo "ok: the kit for $1"

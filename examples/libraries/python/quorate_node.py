@@ -289,12 +289,19 @@ def _replay(cls, node, history, done):
 
 def serve(cls):
     """Answers the lines of standard input until it ends."""
-    global _me, _is_replay
     output, sys.stdout = sys.stdout, sys.stderr
-    nodes, histories, done, clock = {}, {}, {}, []
     if cls.CLOCK:
         _replace_clocks()
-    for line in sys.stdin:
+    for answer in _answers(cls, sys.stdin):
+        output.write("\n".join([*answer, ".\n"]))
+        output.flush()
+
+
+def _answers(cls, lines):
+    """Gives lines to a new group of nodes, and yields the answer to each that has one."""
+    global _me, _is_replay
+    nodes, histories, done, clock = {}, {}, {}, []
+    for line in lines:
         event = sys.intern(line.lstrip("!").rstrip("\n"))
         if event.startswith("use "):
             _me = int(event[4:])
@@ -327,5 +334,145 @@ def serve(cls):
                 _lines.append(f"panic at {os.path.basename(place[0])}:{place[1]}: {error!r}")
             else:
                 node._describe()
-        output.write("\n".join([*_lines, ".\n"]))
-        output.flush()
+        yield "\n".join(_lines).split("\n")
+
+
+def play(cls, path):
+    """Gives the events of a file from `quorate check --trace FILE.lines` to new nodes.
+
+    Returns how many events have happened. The run ends early if the library now acts so that it
+    cannot go on. Raises `AssertionError` if the nodes violate a requirement, and `ValueError` if the
+    file has no events or the adapter reports an error.
+    """
+    with open(path, encoding="utf-8") as file:
+        lines = file.read().split("\n")
+    if not any(line.startswith("> boot ") for line in lines):
+        raise ValueError(f"{path} has no events: save a run with --trace FILE.lines")
+
+    # Another adapter in this process may have used the same texts.
+    _messages.clear()
+    _disks.clear()
+
+    # The other tests of this process need their real clocks back.
+    real_clocks = dict(vars(time))
+    if cls.CLOCK:
+        _replace_clocks()
+    try:
+        return _Player(cls).play(path, lines)
+    finally:
+        vars(time).update(real_clocks)
+
+
+def _split(line):
+    """Returns the first word and the rest."""
+    return line.partition(" ")[::2]
+
+
+class _Player:
+    # The first words of the lines that must stay as they were saved, if the file says `exact`.
+    COMPARED = ("send", "timer", "task", "done", "end", "reach", "members", "now")
+
+    def __init__(self, cls):
+        self.given = collections.deque()
+        self.server = _answers(cls, iter(self.given.popleft, None))
+        self.is_exact, self.traitors = False, set()
+        # The node that has the present event, what all clocks show, and each node's last answer.
+        self.me, self.clocks, self.answers = 0, [], {}
+        # How much more often each node has written each line `send` than in the saved run.
+        self.surplus = collections.Counter()
+        # The first value of each key, the highest index so far, and that index as each read began.
+        self.values, self.reached, self.reads = {}, 0, {}
+
+    def play(self, path, lines):
+        played, saved = 0, []
+        for number, line in enumerate(lines, 1):
+            keyword, rest = _split(line)
+            violation = None
+            if line.startswith("> !"):
+                self.given.append(rest)
+                if rest.startswith("!use "):
+                    self.me = int(_split(rest)[1])
+            elif keyword == ">":
+                if (event := self.as_it_can_happen(rest)) is None:
+                    break
+                self.given.append(event)
+                self.answers[self.me] = next(self.server)
+                played, saved, violation = played + 1, [], self.judge()
+            elif keyword == "." and not self.can_go_on(saved):
+                break
+            elif keyword == "exact":
+                self.is_exact = True
+            elif keyword == "traitor":
+                self.traitors.add(int(rest))
+            elif keyword == "clocks":
+                self.clocks = [float(clock) for clock in rest.split()]
+            elif keyword == "stuck":
+                violation = rest
+            else:
+                saved.append(line)
+
+            if violation:
+                raise AssertionError(f"{path}:{number}: violated: {violation}")
+        return played
+
+    def said(self, node, keyword):
+        """Returns what follows a keyword in each line of a node's last answer."""
+        return [rest for first, rest in map(_split, self.answers.get(node, ())) if first == keyword]
+
+    def as_it_can_happen(self, event):
+        """Returns the line of a saved event, or `None` if the event cannot happen any more."""
+        verb, rest = _split(event)
+        first, rest = _split(rest)
+        if verb == "recv" and self.surplus.get((int(first), f"send {self.me} {rest}"), -1) < 0:
+            return None
+        if verb in ("timer", "task") and first not in dict(map(_split, self.said(self.me, verb))):
+            return None
+
+        # A repaired library may store something else, and restarts with that.
+        n, disk = _split(rest)
+        if verb == "boot" and disk not in ("-", *self.said(self.me, "unsynced")):
+            return f"boot {first} {n} {[*self.said(self.me, 'disk'), disk][0]}"
+        return event
+
+    def can_go_on(self, saved):
+        """Compares the last answer with the saved one."""
+        now, before = (
+            sorted(line for line in answer if _split(line)[0] in self.COMPARED)
+            for answer in (self.answers[self.me], saved)
+        )
+        self.surplus.update((self.me, line) for line in now)
+        self.surplus.subtract((self.me, line) for line in before)
+        return now == before or not self.is_exact
+
+    def judge(self):
+        """Returns the violation that the last answer shows, if any."""
+        me = self.me
+        for why in self.said(me, "error"):
+            raise ValueError(f"the adapter reports an error: {why}")
+        if me in self.traitors:
+            return None
+        for why in self.said(me, "panic"):
+            return f"no-panic: p{me} panics {why}"
+
+        for key, value in map(_split, self.said(me, "agree")):
+            first, by = self.values.setdefault(key, (value, me))
+            if first != value:
+                return f"agreement: p{by} says {key} = {first}, and p{me} says {key} = {value}"
+
+        # What a step reaches counts last, because the order of its lines means nothing.
+        self.reads.update(dict.fromkeys(self.said(me, "begin"), self.reached))
+        for id, index in map(_split, self.said(me, "end")):
+            if int(index) < self.reads.get(id, 0):
+                due = f"a node had reached {self.reads[id]} before it began"
+                return f"fresh-reads: read {id} ends at {index} on p{me}, but {due}"
+        self.reached = max([self.reached, *map(int, self.said(me, "reach"))])
+
+        for rival in set(range(len(self.clocks))) - self.traitors - {me}:
+            for key in sorted(self.held(me) & self.held(rival)):
+                return f"mutual-exclusion: p{rival} and p{me} hold {key}"
+        return None
+
+    def held(self, node):
+        """Returns the keys that a node holds during the present event."""
+        holds = map(_split, self.said(node, "holds"))
+        return {key for key, until in holds if self.clocks[node] < float(until or "inf")}

@@ -16,6 +16,11 @@ use crate::lines::{KEYWORDS, excerpt};
 const POLLS_MAX: u32 = 100;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
+/// How often, and at which intervals, an adapter whose input has ended is looked at before it is
+/// killed.
+const EXIT_POLLS_MAX: u32 = 1_000;
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
+
 /// The most bytes of one answer.
 const ANSWER_MAX: u64 = 16 << 20;
 
@@ -92,7 +97,8 @@ fn group_leader(_: &mut Command) -> Option<Child> {
 }
 
 struct Pipes {
-    input: ChildStdin,
+    /// It is `None` only while the pipes are dropped.
+    input: Option<ChildStdin>,
     output: BufReader<ChildStdout>,
     watched: Arc<Watched>,
 }
@@ -112,14 +118,16 @@ impl Pipes {
         let watched = Arc::new(watched);
         let weak = Arc::downgrade(&watched);
         std::thread::spawn(move || Watched::watch(&weak));
-        Ok(Self { input, output: BufReader::new(output), watched })
+        Ok(Self { input: Some(input), output: BufReader::new(output), watched })
     }
 
     fn exchange(&mut self, lines: &str) -> Result<String, String> {
         self.watched.polls.store(0, Relaxed);
         self.watched.is_awaited.store(true, Relaxed);
         // If it has ended, its output tells more than the failed write.
-        let _ = self.input.write_all(lines.as_bytes());
+        if let Some(input) = &mut self.input {
+            let _ = input.write_all(lines.as_bytes());
+        }
         let answer = self.read();
         self.watched.is_awaited.store(false, Relaxed);
         answer
@@ -169,6 +177,14 @@ impl Pipes {
 
 impl Drop for Pipes {
     fn drop(&mut self) {
+        // Tools for coverage write their counts only if the program ends by itself.
+        self.input = None;
+        for _ in 0..EXIT_POLLS_MAX {
+            if !matches!(lock(&self.watched.child).try_wait(), Ok(None)) {
+                break;
+            }
+            std::thread::sleep(EXIT_POLL_INTERVAL);
+        }
         self.watched.kill();
     }
 }

@@ -17,6 +17,7 @@ mod session;
 mod table;
 mod text;
 mod time;
+mod transcript;
 mod view;
 
 pub use connection::Source;
@@ -26,3 +27,4 @@ pub use protocol::{Config, Member};
 pub use session::Session;
 pub use table::Naming;
 pub use time::Durations;
+pub use transcript::Exchange;

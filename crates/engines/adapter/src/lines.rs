@@ -16,7 +16,7 @@ use crate::time::Time;
 pub(crate) const HELLO: &str = "hello 1\n";
 
 /// The first words of all lines that an adapter may write.
-pub(crate) const KEYWORDS: [&str; 24] = [
+pub(crate) const KEYWORDS: [&str; 25] = [
     "send",
     "timer",
     "disk",
@@ -41,7 +41,11 @@ pub(crate) const KEYWORDS: [&str; 24] = [
     "done",
     "clock",
     "holds",
+    "schedules",
 ];
+
+/// The most schedules of a node. More would leave no two runs with a step in common.
+const SCHEDULES_MAX: u32 = 64;
 
 /// The most characters of a text that an error quotes.
 const EXCERPT_MAX: usize = 200;
@@ -54,6 +58,8 @@ pub(crate) enum Event {
         me: Process,
         n: u16,
         disk: Option<Text>,
+        /// How the node orders its own concurrent work, if the adapter has asked for that choice.
+        schedule: Option<u32>,
     },
     Receive(Process, Text),
     Timer(Text),
@@ -65,8 +71,8 @@ pub(crate) enum Event {
 impl Display for Event {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Boot { me, n, disk: None } => write!(out, "boot {} {n} -", me.0),
-            Self::Boot { me, n, disk: Some(disk) } => write!(out, "boot {} {n} {disk}", me.0),
+            Self::Boot { me, n, disk: None, .. } => write!(out, "boot {} {n} -", me.0),
+            Self::Boot { me, n, disk: Some(disk), .. } => write!(out, "boot {} {n} {disk}", me.0),
             Self::Receive(from, message) => write!(out, "recv {} {message}", from.0),
             Self::Timer(name) => write!(out, "timer {name}"),
             Self::Task(name) => write!(out, "task {name}"),
@@ -89,6 +95,9 @@ impl TimedEvent {
         if let Some(clock) = self.clock {
             let _ = writeln!(lines, "!clock {clock}");
         }
+        if let Event::Boot { schedule: Some(schedule), .. } = self.event {
+            let _ = writeln!(lines, "!schedule {schedule}");
+        }
         let _ = writeln!(lines, "{prefix}{}", self.event);
     }
 }
@@ -98,6 +107,9 @@ impl Display for TimedEvent {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(clock) = self.clock {
             write!(out, "clock {clock}: ")?;
+        }
+        if let Event::Boot { schedule: Some(schedule), .. } = self.event {
+            write!(out, "schedule {schedule}: ")?;
         }
         self.event.fmt(out)
     }
@@ -125,12 +137,14 @@ pub(crate) struct Hello {
     pub(crate) has_exact_durations: bool,
     /// Whether each event comes with the reading of its node's clock.
     pub(crate) reads_clock: bool,
+    /// The number of schedules from which each boot takes one, if there is a choice.
+    pub(crate) schedules: Option<u32>,
 }
 
 impl Hello {
     pub(crate) fn read(answer: &str, texts: &mut Texts) -> Result<Self, String> {
         let (mut name, mut links, mut restarts, mut calls) = (None, None, None, None);
-        let (mut joins, mut durations, mut clock) = (None, None, None);
+        let (mut joins, mut durations, mut clock, mut schedules) = (None, None, None, None);
         each_line(answer, |keyword, rest| match (keyword, rest.trim()) {
             ("name", text) if text.contains(',') => Err("take a name without a comma"),
             ("name", text) => once(&mut name, texts.intern(text)?.to_string()),
@@ -146,6 +160,10 @@ impl Hello {
             ("restarts" | "joins" | "clock", _) => Err("take yes or no"),
             ("durations", "exact") => once(&mut durations, ()),
             ("durations", _) => Err("take exact, or leave the line out"),
+            ("schedules", count) => match count.parse() {
+                Ok(count @ 1..=SCHEDULES_MAX) => once(&mut schedules, count),
+                _ => Err("take a number from 1 to 64"),
+            },
             ("calls", names) if names.contains(',') => Err("separate the calls by blanks"),
             ("calls", names) => {
                 let mut kinds = Vec::<CallKind>::new();
@@ -173,6 +191,7 @@ impl Hello {
             joins: joins.unwrap_or(false),
             has_exact_durations: durations.is_some() || clock == Some(true),
             reads_clock: clock == Some(true),
+            schedules: schedules.filter(|count| *count > 1),
             links,
             fifo,
             duplicates,

@@ -413,7 +413,10 @@ impl Protocol for Member {
             cx.output(Fact::Boot(index, options));
             disk = index.checked_sub(1).map(|at| unsynced[at as usize].clone()).or(disk);
         }
-        new.step(&Event::Boot { me: cx.me, n: cx.group.n - cx.config.joiners, disk }, cx);
+
+        let schedule = cx.config.session.hello.schedules.map(|count| cx.choose(count));
+        let n = cx.group.n - cx.config.joiners;
+        new.step(&Event::Boot { me: cx.me, n, disk, schedule }, cx);
         new
     }
 

@@ -16,6 +16,7 @@ use crate::facts::{Judged, Occasion};
 use crate::lines::{Effects, Event, Hello, Status, TimedEvent};
 use crate::table::{DOWN, Id, Naming, Table};
 use crate::time::{Durations, Time};
+use crate::transcript::{Exchange, exchanges};
 
 /// The time before the deadline in which an engine should only finish the run that it is making.
 const MARGIN: Duration = Duration::from_secs(2);
@@ -79,8 +80,27 @@ impl Session {
                 table.step(from, event).map_err(|why| self.failure.set(why)).ok()?
             }
         };
+        if let Some(journal) = &mut table.journal {
+            journal.push((from, event));
+        }
+
         let effects = Arc::clone(&table.effects[step.effects as usize]);
         Some(Transition { to: step.to, status: Arc::clone(table.status(step.to)), effects })
+    }
+
+    /// Calls `simulate`, which must make one run, and returns its result with the lines by which an
+    /// adapter alone repeats that run.
+    ///
+    /// # Errors
+    /// If the adapter fails.
+    pub fn transcribe<T>(&self, simulate: impl FnOnce() -> T) -> Result<(T, Vec<Exchange>), String> {
+        lock(&self.table).journal = Some(Vec::new());
+        let result = simulate();
+
+        let mut table = lock(&self.table);
+        let steps = table.journal.take().unwrap_or_default();
+        self.check()?;
+        Ok((result, exchanges(&mut table, &steps)?))
     }
 
     pub(crate) fn note_success(&self, occasion: Occasion) {
@@ -156,7 +176,9 @@ impl Session {
     /// Returns what a node says about itself at its first boot, if the first group has `n` members.
     pub(crate) fn first_status(&self, me: Process, n: u16) -> Arc<Status> {
         let clock = self.hello.reads_clock.then_some(Time::default());
-        let boot = self.step(DOWN, TimedEvent { clock, event: Event::Boot { me, n, disk: None } });
+        let schedule = self.hello.schedules.map(|_| 0);
+        let event = Event::Boot { me, n, disk: None, schedule };
+        let boot = self.step(DOWN, TimedEvent { clock, event });
         boot.map(|boot| boot.status).unwrap_or_default()
     }
 

@@ -58,6 +58,8 @@ pub(crate) struct Table {
     pub(crate) effects: IndexSet<Arc<Effects>, FxBuildHasher>,
     /// The steps by state and event, in the order in which they were asked for.
     pub(crate) steps: IndexMap<(Id, Id), Step, FxBuildHasher>,
+    /// While a run is transcribed, its steps so far, each as a key of `steps`.
+    pub(crate) journal: Option<Vec<(Id, Id)>>,
     /// The states by process, status and fingerprint.
     named: FxHashMap<(u16, Id, u128), Id>,
     /// For each process, the state whose first history its node in the adapter has just had.
@@ -87,6 +89,7 @@ impl Table {
             statuses: IndexSet::from_iter([Arc::default()]),
             effects: IndexSet::default(),
             steps: IndexMap::default(),
+            journal: None,
             named: FxHashMap::default(),
             live: vec![DOWN; n.into()],
             calls: FxHashSet::default(),

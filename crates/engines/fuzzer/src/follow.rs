@@ -44,10 +44,13 @@ impl Job<'_> {
     /// Makes the run of these events, up to its first violation. With `minimises`, it has only the
     /// steps that this violation needs. The group has at most 16 processes, and no traitor.
     ///
+    /// `boots` has the choices in the first boot of each process, as [`NamedEvent::Restart`] does.
+    ///
     /// With `crashed`, all faults end after the events, except that those processes stay down. The
     /// run then goes on until the group has recovered with one of several seeds, or is stuck.
     pub fn follow(
         &self,
+        boots: &[Vec<(u32, u32)>],
         events: &[(Process, NamedEvent)],
         minimises: bool,
         crashed: Option<&[Process]>,
@@ -55,7 +58,10 @@ impl Job<'_> {
         let mut execution = Execution::new(self);
         execution.observes_liveness = crashed.is_some();
         let initial = InitialConfig::draw(&mut execution, Process(0), &mut Random::new(self.seed));
-        let boot = |node| LoggedStep { node, action: Action::Boot, transition: Rc::default() };
+        let boot = |node: u8| {
+            let choices = boots.get(usize::from(node)).map_or(&[][..], Vec::as_slice);
+            step_with_choices(node, Action::Boot, choices)
+        };
         let steps = (0..initial.identities.len() as u8).map(boot).collect();
         let schedule = Schedule { initial: Rc::new(initial), steps };
         let (mut replay, mut skipped) = (schedule.replay(&mut execution), Vec::new());
@@ -143,7 +149,11 @@ fn step<'e>(
             execution.adversary.may_restart.then_some(Action::Restart)?
         }
     };
+    Some(step_with_choices(node, action, choices))
+}
+
+fn step_with_choices(node: u8, action: Action, choices: &[(u32, u32)]) -> LoggedStep {
     let draws = choices.iter().map(|&(options, result)| (Draw::Choice(options), result)).collect();
     let transition = Rc::new(Transition { draws, ..Transition::default() });
-    Some(LoggedStep { node, action, transition })
+    LoggedStep { node, action, transition }
 }

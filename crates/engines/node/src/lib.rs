@@ -2,6 +2,10 @@
 //!
 //! Implement [`Node`], and call [`serve`] from `main`. In a test, `quorate::Adapter::of` runs the
 //! same type without a process. The lines are described in `docs/line-protocol.md`.
+//!
+//! [`play`] repeats a counterexample in the library's own tests, without Quorate.
+
+mod play;
 
 use std::cell::Cell;
 use std::collections::HashMap;
@@ -9,6 +13,8 @@ use std::fmt::{Debug, Display, Write as _};
 use std::io::{self, BufRead as _, Write as _};
 use std::panic::{self, AssertUnwindSafe};
 use std::time::Duration;
+
+pub use play::play;
 
 /// One member of a group, around the library's state machine. Members are numbered from 0.
 ///

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use quorate_node::{Node, Out, Server, clock, say};
+use quorate_node::{Node, Out, Server, clock, play, say};
 
 struct Member {
     me: u64,
@@ -46,7 +46,10 @@ impl Node for Member {
     }
 
     fn call(&mut self, name: &str, id: u64, out: &mut Out<Self>) {
-        say!(out, "now {name} {id}");
+        match name.strip_prefix("say_") {
+            Some(lines) => out.line(lines.replace('_', " ").replace('+', "\n")),
+            None => say!(out, "now {name} {id}"),
+        }
     }
 
     fn call_about(&mut self, name: &str, member: u64, id: u64, out: &mut Out<Self>) {
@@ -75,5 +78,20 @@ fn the_kit_answers_as_those_of_the_other_languages() -> std::io::Result<()> {
         _ => line,
     };
     assert_eq!(Vec::from_iter(answers.lines().map(without_reason)), wanted);
+    Ok(())
+}
+
+#[test]
+fn the_kit_plays_saved_runs_as_those_of_the_other_languages() -> std::io::Result<()> {
+    let cases = std::fs::read_to_string("../../../examples/libraries/kits/saved_runs.txt")?;
+    let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("story.lines");
+    for case in cases.split("\n== ").skip(1) {
+        let (wanted, lines) = case.split_once('\n').unwrap_or((case, ""));
+        std::fs::write(&path, format!("\n{lines}"))?;
+        match play::<Member>(&path) {
+            Ok(played) => assert_eq!(format!("played {played}"), wanted, "{lines}"),
+            Err(why) => assert!(why.contains(wanted), "{why}\n{case}"),
+        }
+    }
     Ok(())
 }

@@ -16,7 +16,7 @@ use crate::progress;
 use crate::question_args::QuestionArgs;
 use crate::report::Answer;
 use crate::siblings::is_python;
-use crate::trace_files::{check_files, read_trace, unfit};
+use crate::trace_files::{check_files, holds_lines, read_trace, unfit};
 
 #[derive(Args, Debug)]
 pub(crate) struct AskArgs {
@@ -54,6 +54,13 @@ fn adapter(command: &str) -> Result<Adapter, &'static str> {
 
 impl AskArgs {
     fn ask(&self, protocols: &mut Protocols<'_>, question: &Question) -> Noted {
+        if self.node.is_none() && self.output.trace.as_deref().is_some_and(holds_lines) {
+            return Err(Failure::usage(
+                "only the run of a library can be saved as .lines: add --node, or end the name of \
+                 the trace in .jsonl",
+            ));
+        }
+
         shown(question, &self.output, || match &self.node {
             Some(adapter) => without_notes(adapter.ask(question)),
             None => protocols.ask(question),

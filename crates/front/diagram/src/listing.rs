@@ -1,8 +1,9 @@
 //! Draws a run of a library with one numbered row for each event.
 //!
 //! Its messages are long, and its maintainer needs all of them. So time runs down, the lifelines
-//! are close together, and no text is abridged. If the run has clocks, each row also has the true
-//! time and the clock of its node, and pauses and holds are bars on the lifelines.
+//! are close together, and no message is abridged. A step that changes its node's disk is followed
+//! by a row with what it wrote. If the run has clocks, each row also has the true time and the
+//! clock of its node, and pauses and holds are bars on the lifelines.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -25,6 +26,11 @@ const TEXT_MIN: usize = 40;
 
 /// The events for each node that are shown after the faults have ended, unless all are asked for.
 const LAST_EVENTS: usize = 4;
+
+/// The characters up to which a disk is shown whole, and the words that a longer one keeps before
+/// and after what has changed.
+const DISK_WHOLE_MAX: usize = 48;
+const DISK_CONTEXT: usize = 2;
 
 /// In a picture: the pixels between lifelines, rows and lines, and the characters of a line.
 const LANE: i32 = 56;
@@ -109,6 +115,33 @@ fn end_of_faults(trace: &Trace) -> Option<u64> {
     trace.header.time.as_ref().map(|time| time.gst).filter(|gst| is_stuck && *gst > 0)
 }
 
+/// Returns the text of a string that a trace has as a literal.
+fn unquoted(literal: &str) -> String {
+    let Some(inner) = literal.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) else {
+        return literal.into();
+    };
+    Vec::from_iter(inner.split("\\\\").map(|part| part.replace("\\\"", "\""))).join("\\")
+}
+
+/// Returns the text of a `new` disk. If that is long, it lacks the words at both ends that it has
+/// in common with the `old` one.
+fn disk_change(old: &str, new: &str) -> String {
+    if new.chars().count() <= DISK_WHOLE_MAX {
+        return new.into();
+    }
+
+    let (old, new) = (Vec::from_iter(old.split(' ')), Vec::from_iter(new.split(' ')));
+    let prefix = old.iter().zip(&new).take_while(|(old, new)| old == new).count();
+    let from_the_end = old[prefix..].iter().rev().zip(new[prefix..].iter().rev());
+    let suffix = from_the_end.take_while(|(old, new)| old == new).count();
+
+    let start = prefix.saturating_sub(DISK_CONTEXT);
+    let end = new.len() - suffix.saturating_sub(DISK_CONTEXT);
+    let before = if start > 0 { "… " } else { "" };
+    let after = if end < new.len() { " …" } else { "" };
+    format!("{before}{}{after}", new[start..end].join(" "))
+}
+
 /// Returns the rows of a run. Unless it `is_whole`, they end soon after its faults do.
 fn rows(trace: &Trace, is_whole: bool) -> Vec<Row> {
     let (mut gst, mut last) = (end_of_faults(trace), usize::MAX);
@@ -116,6 +149,8 @@ fn rows(trace: &Trace, is_whole: bool) -> Vec<Row> {
     // For each message, the number of the event in which it was sent.
     let (mut rows, mut number, mut causes) = (Vec::<Row>::new(), 0, BTreeMap::new());
     let mut is_unnamed_call = false;
+    // The last disk of each node, and of each twin.
+    let mut disks = BTreeMap::new();
     for traitor in trace.header.faulty.iter().filter(|one| one.kind == Fault::Traitor) {
         rows.push(remark(0, format!("p{0} is a traitor, and p{0}' is its twin", traitor.process)));
     }
@@ -177,6 +212,17 @@ fn rows(trace: &Trace, is_whole: bool) -> Vec<Row> {
             }
             (EventKind::Output { value }, _) => {
                 (Kind::Fact, process, format!("· p{process}: {value}"))
+            }
+            (EventKind::State { fields, .. }, _) => {
+                let Some((_, new)) = fields.iter().find(|(name, _)| name == "disk") else {
+                    continue;
+                };
+                // The first disk of a node is no change.
+                let new = unquoted(new);
+                let old = disks.insert((process, copy), new.clone());
+                let Some(old) = old.filter(|old| *old != new) else { continue };
+                let written = if is_whole { new } else { disk_change(&old, &new) };
+                (Kind::Fact, process, format!("· p{process} stores {written}"))
             }
             _ => continue,
         };

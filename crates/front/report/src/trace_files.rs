@@ -30,6 +30,11 @@ pub fn check_files(question: &Question, output: &OutputArgs) -> Result<(), Failu
     Ok(())
 }
 
+/// Returns true if a file is named as one with lines of the line protocol.
+pub fn holds_lines(path: &Path) -> bool {
+    path.extension().is_some_and(|end| end == "lines")
+}
+
 /// Turns the reason why a trace cannot be replayed into an error that names its file.
 pub fn unfit(path: &Path, why: Failure) -> Failure {
     Failure::file(format!("{}: {}", path.display(), why.0))
@@ -62,6 +67,8 @@ pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<Strin
                 let mut question = run.question()?;
                 question.labels.names.clone_from(&run.experiment.names.processes);
                 files.push((path, question.to_toml().into_bytes()));
+            } else if holds_lines(path) && run.trace.is_some() {
+                files.push((path, run.protocol_lines()?.into_bytes()));
             } else if let Some(trace) = &run.trace {
                 files.push((path, encoded(path, trace)?));
             }
@@ -147,6 +154,13 @@ fn read_lines(path: &Path) -> Result<Vec<(usize, Vec<u8>)>, Failure> {
 /// successor of the previous one.
 fn read_events(path: &Path, is_valid_index: impl Fn(u32, u32) -> bool) -> Result<Trace, Failure> {
     let name = path.display();
+    if holds_lines(path) {
+        return Err(Failure::file(format!(
+            "{name} is for the function `play` of an adapter's kit: to replay a run here, save it \
+             with a name that ends in .jsonl"
+        )));
+    }
+
     let lines = read_lines(path)?;
     let bad = |at: usize, what: String| Failure::file(format!("{name}:{}: {what}", at + 1));
     let Some(((first, text), rest)) = lines.split_first() else {

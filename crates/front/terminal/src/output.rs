@@ -37,6 +37,7 @@ pub struct OutputArgs {
     /// Write the run to this file, for `quorate replay`
     ///
     /// For other tools, the suffix selects the format: .itf.json, .shiviz or .mmd.
+    /// With --node, .lines gives a file that the library's own tests can play.
     #[arg(long, value_name = "FILE")]
     pub trace: Option<PathBuf>,
     /// Print only the verdict

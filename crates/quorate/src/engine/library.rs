@@ -43,7 +43,8 @@ impl NetworkRunner<'_> {
         let crashed = prepare_recovery(config, &recovery);
 
         let crashed = if gst.is_some() { Some(&crashed[..]) } else { None };
-        (self.with_job(|job| job.follow(&steps, minimises, crashed)), steps.len())
+        let boots = first_boots(trace);
+        (self.with_job(|job| job.follow(&boots, &steps, minimises, crashed)), steps.len())
     }
 
     /// Returns a random run of a library with only the steps that its violation needs, if the
@@ -52,6 +53,24 @@ impl NetworkRunner<'_> {
         let (Followed { plan, .. }, _) = self.follow(&self.record(plan).trace?, true);
         self.record(&plan).violates(name).then_some(plan)
     }
+}
+
+/// Returns the choices in the first boot of each process, which are those of its schedule.
+fn first_boots(trace: &Trace) -> Vec<Vec<(u32, u32)>> {
+    let mut boots = Vec::new();
+    for process in 0..trace.header.n {
+        let mut choices = Vec::new();
+        for event in trace.events.iter().filter(|event| event.process == process) {
+            match event.kind {
+                EventKind::Choose { options, chosen } => choices.push((options, chosen)),
+                // Only these later steps make choices.
+                EventKind::Request { .. } | EventKind::Restart { .. } => break,
+                _ => {}
+            }
+        }
+        boots.push(choices);
+    }
+    boots
 }
 
 /// Describes `events` of a trace as steps that do not depend on the numbers of messages.
@@ -72,7 +91,7 @@ fn named_steps(config: &Config, trace: &Trace, events: &[&Event]) -> Vec<(Proces
             EventKind::Timer { timer, .. } => NamedEvent::Timeout(timer.clone()),
             EventKind::Request { .. } => NamedEvent::Request(None),
             EventKind::Restart { .. } => NamedEvent::Restart(Vec::new()),
-            // The only choice of a boot is that of the disk.
+            // A boot chooses its disk and its schedule.
             &EventKind::Choose { options, chosen } => {
                 if let Some((_, NamedEvent::Restart(choices))) = steps.last_mut() {
                     choices.push((options, chosen));

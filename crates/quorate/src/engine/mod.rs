@@ -35,6 +35,7 @@ mod library_with_clocks;
 mod network;
 mod network_run;
 mod network_search;
+mod protocol_lines;
 mod random_rounds;
 mod replay;
 mod rounds;

@@ -1,10 +1,12 @@
-// Package node holds the loop of an adapter for `quorate check --node`. Copy this file into your
-// module. The lines are described in docs/line-protocol.md.
+// Package node holds the loop of an adapter for `quorate check --node`. It suits a library without
+// goroutines, and package bubble builds on it for the others. The lines are described in
+// docs/reference/line-protocol.md.
 package node
 
 import (
 	"bufio"
 	"fmt"
+	"io"
 	"math"
 	"os"
 	"reflect"
@@ -47,6 +49,9 @@ type Library[M, D any] struct {
 	// Clock says whether the library reads a clock. It must then get its time from Out.Now, since
 	// time.Now cannot be set.
 	Clock bool
+	// Schedules is the number of orders in which a node can do its concurrent work, up to 64. If it
+	// is above 1, the search chooses one for each boot, which Out.Schedule returns.
+	Schedules int
 	// Boot starts a node. The first n nodes are the members at first. The disk is nil at its first start.
 	Boot func(out *Out[M, D], me, n int, disk *D) Node[M, D]
 }
@@ -61,7 +66,8 @@ type Out[M, D any] struct {
 	me       int
 	isReplay bool
 	clock    time.Duration
-	writer   *bufio.Writer
+	schedule int
+	writer   io.Writer
 	messages map[route]M
 	disks    map[string]D
 }
@@ -71,6 +77,9 @@ func (out *Out[M, D]) IsReplay() bool { return out.isReplay }
 
 // Now returns what the clock of the node shows during the present event.
 func (out *Out[M, D]) Now() time.Time { return time.Unix(0, 0).Add(out.clock) }
+
+// Schedule returns the number of the schedule that was chosen for the present boot, from 0.
+func (out *Out[M, D]) Schedule() int { return out.schedule }
 
 // Holds says that the node holds a key, for as long as Describe says so.
 func (out *Out[M, D]) Holds(key string) { out.Say("holds %s", key) }
@@ -93,7 +102,7 @@ func milliseconds(at time.Time) string {
 func (out *Out[M, D]) Say(format string, parts ...any) {
 	if !out.isReplay {
 		fmt.Fprintf(out.writer, format, parts...)
-		out.writer.WriteByte('\n')
+		io.WriteString(out.writer, "\n")
 	}
 }
 
@@ -106,7 +115,7 @@ func (out *Out[M, D]) Send(to int, label string, message M) {
 	if first, isKnown := out.messages[route{out.me, to, label}]; !isKnown {
 		out.messages[route{out.me, to, label}] = message
 	} else if !reflect.DeepEqual(first, message) {
-		out.Say("error the label must tell these apart: %+v and %+v", first, message)
+		out.Say("error the label must tell these apart: %s and %s", Text(first), Text(message))
 	}
 	out.Say("send %d %s", to, label)
 }
@@ -121,28 +130,58 @@ func (out *Out[M, D]) store(keyword, text string, disk D) {
 	out.Say("%s %s", keyword, text)
 }
 
+// A Panic is a panic of the library with its place. A node may raise one for another goroutine.
+type Panic struct {
+	Place string
+	Value any
+}
+
+// An Error says why the adapter cannot go on. If a node panics with one, the check ends without a
+// verdict.
+type Error string
+
 // Serve answers the lines of standard input until it ends.
 func (library Library[M, D]) Serve() {
-	out := &Out[M, D]{writer: bufio.NewWriter(os.Stdout), messages: map[route]M{}, disks: map[string]D{}}
+	writer := bufio.NewWriter(os.Stdout)
 	os.Stdout = os.Stderr
-	nodes, lines := map[int]Node[M, D]{}, bufio.NewScanner(os.Stdin)
+	answer, lines := library.server(writer), bufio.NewScanner(os.Stdin)
 	lines.Buffer(nil, 1<<24)
 	for lines.Scan() {
-		var line string
-		line, out.isReplay = strings.CutPrefix(lines.Text(), "!")
-		library.handle(out, nodes, line)
-		if out.Say("."); !out.isReplay {
-			out.writer.Flush()
+		if answer(lines.Text()); !strings.HasPrefix(lines.Text(), "!") {
+			writer.Flush()
 		}
 	}
 }
 
+// server returns a function that gives a line to a new group of nodes, and writes the answer.
+func (library Library[M, D]) server(writer io.Writer) func(line string) {
+	out := &Out[M, D]{writer: writer, messages: map[route]M{}, disks: map[string]D{}}
+	nodes := map[int]Node[M, D]{}
+	return func(line string) {
+		line, out.isReplay = strings.CutPrefix(line, "!")
+		library.handle(out, nodes, line)
+		out.Say(".")
+	}
+}
+
+// report writes the line for a panic. It does so in a replay too, and the next answer then has it.
+func (out *Out[M, D]) report(why any) {
+	keyword, text := "panic", fmt.Sprint(why)
+	if located, is := why.(Panic); is {
+		text = fmt.Sprintf("at %s: %v", located.Place, located.Value)
+	}
+	if _, is := why.(Error); is {
+		keyword = "error"
+	} else if out.isReplay {
+		keyword = "error only in a replay, it panics:"
+	}
+	fmt.Fprintln(out.writer, keyword, strings.Join(strings.Fields(strings.ToValidUTF8(text, "?")), " "))
+}
+
 func (library Library[M, D]) handle(out *Out[M, D], nodes map[int]Node[M, D], line string) {
 	defer func() {
-		if why := recover(); why != nil && out.isReplay {
-			fmt.Fprintf(out.writer, "error only in a replay, it panics: %q\n", fmt.Sprint(why))
-		} else if why != nil {
-			out.Say("panic %s", strings.Join(strings.Fields(fmt.Sprint(why)), " "))
+		if why := recover(); why != nil {
+			out.report(why)
 		}
 	}()
 	verb, rest, _ := strings.Cut(line, " ")
@@ -157,6 +196,9 @@ func (library Library[M, D]) handle(out *Out[M, D], nodes map[int]Node[M, D], li
 	case "clock":
 		shown, _ := strconv.ParseFloat(first, 64)
 		out.clock = time.Duration(math.Round(shown*1e3)) * time.Microsecond
+		return
+	case "schedule":
+		out.schedule = number(first)
 		return
 	case "boot":
 		var disk *D
@@ -195,6 +237,9 @@ func (library Library[M, D]) greet(out *Out[M, D]) {
 	}
 	if library.Clock {
 		out.Say("clock yes")
+	}
+	if library.Schedules > 1 {
+		out.Say("schedules %d", library.Schedules)
 	}
 }
 

@@ -3,6 +3,8 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"strings"
 	"time"
 
 	"quorate/node"
@@ -26,7 +28,9 @@ func (m *member) Task(name string) {
 }
 
 func (m *member) Call(name string, about, id int) {
-	if about == node.Nobody {
+	if lines, isSaid := strings.CutPrefix(name, "say_"); isSaid {
+		m.out.Say("%s", strings.NewReplacer("_", " ", "+", "\n").Replace(lines))
+	} else if about == node.Nobody {
 		m.out.Say("now %s %d", name, id)
 	} else {
 		m.out.Say("now %s %d p%d", name, id, about)
@@ -40,7 +44,7 @@ func (m *member) Describe() (string, int) {
 }
 
 func main() {
-	node.Library[int, int]{
+	library := node.Library[int, int]{
 		Name: "story 1.0", Links: "tcp", Calls: []string{"put", "remove:member"},
 		Restarts: true, Joins: true, ExactDurations: true, Clock: true,
 		Boot: func(out *node.Out[int, int], me, n int, disk *int) node.Node[int, int] {
@@ -49,5 +53,14 @@ func main() {
 			}
 			return &member{out, me, n, *disk}
 		},
-	}.Serve()
+	}
+
+	if len(os.Args) == 1 {
+		library.Serve()
+	} else if played, err := library.Play(os.Args[1]); err != nil {
+		fmt.Println(err)
+		os.Exit(1)
+	} else {
+		fmt.Println("played", played)
+	}
 }
