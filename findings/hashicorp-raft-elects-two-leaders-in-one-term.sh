@@ -1,19 +1,31 @@
 #!/usr/bin/env bash
 # One would expect: a term of Raft has at most one leader.
-# What happens: in hashicorp/raft 1.7.3 the TCP transport handles heartbeats beside the main
+# What happens: in hashicorp/raft 1.5.0 the TCP transport handles heartbeats beside the main
 # goroutine. One of term 3 turns a candidate of term 2 into a follower, but the main goroutine still
 # waits for the votes of term 2. When a late one arrives, the node makes itself leader of term 3.
 # Messages are only delayed or lost here.
 set -uo pipefail
-module=github.com/hashicorp/raft version=v1.7.3
+package=golang-github-hashicorp-raft-dev version=1.5.0-1
 
 cannot() { echo "not tried: $*" >&2; exit 2; }
 changed() { echo "changed: $*" >&2; exit 1; }
 dir=$(mktemp -d) && cd "$dir" || exit 2
 trap 'rm -rf "$dir"' EXIT
+
+# The package is that of Debian 13, so apt gets a list of sources of its own.
+# shellcheck disable=SC2016
+mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | sed -n '/security/!{p;q}')
+echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror trixie main" >list
+mkdir -p lists/partial
+apt=(apt-get -qq -o "Dir::Etc::sourcelist=$dir/list" -o Dir::Etc::sourceparts=-
+  -o "Dir::State::lists=$dir/lists" -o "Dir::Cache=$dir" -o Acquire::Languages=none)
+{ "${apt[@]}" update && "${apt[@]}" download "$package=$version" golang-golang-x-sys-dev \
+  golang-github-hashicorp-{go-hclog,go-msgpack,go-immutable-radix,golang-lru}-dev \
+  golang-github-{armon-go-metrics,fatih-color,mattn-go-colorable,mattn-go-isatty}-dev; } 2>apt.log ||
+  cannot "apt-get has no $package $version"
+for deb in ./*.deb; do dpkg -x "$deb" debian; done
 micromamba create -q -y -p "$dir/go" -c conda-forge go-nocgo=1.26.3 >/dev/null || cannot "no Go"
 
-mkdir program && cd program || exit 2
 cat >main.go <<'EOF'
 package main
 
@@ -74,7 +86,7 @@ func main() {
 	var nodes []*raft.Raft
 	for i, patience := range []time.Duration{time.Second, 4 * time.Second, time.Hour} {
 		config, store, snapshots := raft.DefaultConfig(), raft.NewInmemStore(), raft.NewInmemSnapshotStore()
-		config.LocalID, config.LogOutput, config.PreVoteDisabled = links[i].me, io.Discard, true
+		config.LocalID, config.LogOutput = links[i].me, io.Discard
 		config.HeartbeatTimeout, config.LeaderLeaseTimeout, config.ElectionTimeout = patience, time.Second, time.Hour
 		raft.BootstrapCluster(config, store, store, snapshots, links[i], group)
 		node, _ := raft.NewRaft(config, &raft.MockFSM{}, store, store, snapshots, links[i])
@@ -84,12 +96,12 @@ func main() {
 	for start := time.Now(); nodes[0].State() != raft.Leader && time.Since(start) < 30*time.Second; {
 		time.Sleep(time.Millisecond)
 	}
-	fmt.Printf("a is %v in term %d, and b is %v in term %d\n", nodes[0].State(), nodes[0].CurrentTerm(), nodes[1].State(), nodes[1].CurrentTerm())
+	a, b := nodes[0].Stats(), nodes[1].Stats()
+	fmt.Printf("a is %s in term %s, and b is %s in term %s\n", a["state"], a["term"], b["state"], b["term"])
 }
 EOF
-export GOPATH="$dir/modules" GOCACHE="$dir/cache" GOFLAGS=-modcacherw PATH="$dir/go/bin:$PATH"
-{ go mod init program && go get "$module@$version" && go mod tidy && go build -o main; } 2>build.txt ||
-  cannot "it does not build: $(tail -1 build.txt)"
+GO111MODULE=off GOPATH="$dir/debian/usr/share/gocode" GOCACHE="$dir/cache" go/bin/go build -o main main.go 2>build.txt ||
+  cannot "it does not build: $(head -1 build.txt)"
 found=$(./main) || changed "the program fails"
 [ "$found" = 'a is Leader in term 3, and b is Leader in term 3' ] || changed "$found"
-echo "$module $version: $found"
+echo "$package $version: $found"

@@ -5,6 +5,7 @@ package gossip
 import (
 	"bytes"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"log"
 	"net"
@@ -108,6 +109,9 @@ func decode(message string) string {
 			parts, rest = append(parts, Label(rest[:size])), rest[size:]
 		}
 		return strings.Join(parts, " + ") + ";"
+	case "PushPull":
+		// Serf encodes maps in any order, so equal values may differ in their bytes.
+		return fmt.Sprintf("%s%s %08x", kind, values([]byte(message[1:])), crc32.ChecksumIEEE([]byte(message)))
 	default:
 		return kind + values([]byte(message[1:]))
 	}
@@ -124,6 +128,10 @@ func values(data []byte) (text string) {
 		if fields, isMap := value.(map[any]any); isMap {
 			for _, name := range strings.Fields("Addr Port SourceAddr SourcePort Target Vsn") {
 				delete(fields, name)
+			}
+			// Serf's metadata is a byte 255, and then its tags.
+			if meta, _ := fields["Meta"].([]byte); len(meta) > 0 && meta[0] == 255 {
+				fields["Meta"] = strings.TrimSpace(values(meta[1:]))
 			}
 		}
 		text += " " + strings.ReplaceAll(node.Text(value), `"`, "")

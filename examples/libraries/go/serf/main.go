@@ -34,6 +34,8 @@ func boot(host *bubble.Host[string, string], stored *string) bubble.Node[string,
 	config.NodeName, config.MemberlistConfig, config.Logger = gossiping.Name, gossiping, gossiping.Logger
 	config.Tags, config.EventCh, config.DisableCoordinates = map[string]string{"tag": m.tag}, events, true
 	config.ReapInterval, config.ReconnectInterval, config.QueueCheckInterval = 5*time.Second, 5*time.Second, 5*time.Second
+	// With a short buffer, runs also have events that are too old for it.
+	config.EventBuffer = 4
 	go m.count(events)
 
 	var err error

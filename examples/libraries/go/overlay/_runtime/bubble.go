@@ -285,7 +285,7 @@ func bubbleWakes(gp *g) bool {
 	if b.caller == 0 {
 		b.fail("shared", gp)
 		if waker := getg().m.curg; waker != nil && nodeBubbleOf(waker) != nil {
-			nodeBubbleOf(waker).fail("shared", waker)
+			nodeBubbleOf(waker).fail("shared", gp)
 		}
 	}
 	b.forgetSemaphore(gp)
