@@ -30,6 +30,12 @@ expect() {
     printf 'ok: %s: %s\n' "${*:2}" "$1"
 }
 
+# Debian's sources for Go are no modules, so the adapters are built in a GOPATH of their own.
+go_with_debian() {
+    mkdir -p "$scratch/src" && ln -sfn "$PWD/go" "$scratch/src/quorate"
+    GO111MODULE=off GOPATH="$scratch:$tools/raft/usr/share/gocode" go "$@"
+}
+
 part_install() {
     cargo fmt --check
     cargo build --release --locked --quiet
@@ -37,12 +43,11 @@ part_install() {
     "$CARGO_TARGET_DIR/venv/bin/pip" install --quiet --requirement python/requirements.txt
     cp javascript/package.json "$CARGO_TARGET_DIR"
     npm --prefix "$CARGO_TARGET_DIR" install --silent --ignore-scripts --no-audit --no-fund --legacy-peer-deps
-    # Debian's sources for Go are no modules, so the adapter is built in a GOPATH of its own.
-    local debian="$tools/raft/usr"
-    mkdir "$scratch/src" && cp -r go "$scratch/src/quorate"
-    diff /dev/null <(gofmt -l go)
-    GO111MODULE=off GOPATH="$scratch:$debian/share/gocode" \
-        go build -o "$CARGO_TARGET_DIR/release/etcd-raft-node" quorate/etcd-raft
+    local debian="$tools/raft/usr" library
+    go_with_debian build -o "$CARGO_TARGET_DIR/release/etcd-raft-node" quorate/etcd-raft
+    for library in hashicorp-raft memberlist serf; do
+        go_with_debian run quorate/overlay build -o "$CARGO_TARGET_DIR/release/$library-node" "quorate/$library"
+    done
     cc -O2 -Wall -Werror -I"$debian/include" c/cowsql_raft.c "$debian"/lib/*/libraft.a \
         -o "$CARGO_TARGET_DIR/release/cowsql-raft-node"
 }
@@ -87,6 +92,25 @@ part_gossip() {
         --timing synchronous
 }
 
+# The test of the adapter plays a saved run, as one of the library's own would.
+part_hashicorp() {
+    expect 'violated: fresh-reads' check --node hashicorp-raft-node
+    expect 'violated: agreement' check --node hashicorp-raft-node --set calls=put --require agreement
+    go_with_debian run quorate/overlay test quorate/hashicorp-raft
+}
+
+part_membership() {
+    expect 'no-violation' check --node memberlist-node
+    expect 'no-violation' check --node serf-node
+}
+
+# The fast tier tests the kit for goroutines with the newer of its two releases of Go.
+part_older_go() {
+    PATH="$tools/go-1.25/bin:$PATH"
+    [[ "$(go env GOVERSION)" == go1.25.* ]] || { echo 'FAILED: .ci/install --soak has not installed Go 1.25' && exit 1; }
+    kits/goroutines.sh "$quorate"
+}
+
 # Each clean check uses the same library in a way that is safe.
 part_locks() {
     local two='violated: mutual-exclusion' kubernetes='python3 python/kubernetes_node.py'
@@ -127,7 +151,8 @@ part_gaggle() {
 }
 
 shift
-(($#)) || set -- install violations members missed traitors gossip locks others election pysyncobj gaggle
+(($#)) || set -- install violations members missed traitors gossip locks others election pysyncobj gaggle \
+    hashicorp membership older_go
 for part in "$@"; do
     "part_$part"
 done

@@ -71,11 +71,13 @@ expect 'error Describe is blocked*' give 'call block 1'
 
 # The search tries both orders of a select and of two goroutines. A saved run keeps its schedule.
 for variant in {select,goroutine}-{first,second}; do
-    for file in run.lines run.toml; do
+    for file in run.{lines,toml,jsonl}; do
         expect 'violated: agreement*' "$quorate" check --node "$node $variant" -n 2 --trace "$scratch/$file"
     done
     expect '*violated: agreement: p0 says winner = *' "$node" "$variant" "$scratch/run.lines"
     expect 'violated: agreement*' "$quorate" run "$scratch/run.toml" --node "$node $variant"
+    winner="$(sed -n 's/^agree winner //p' "$scratch/run.lines" | head -1)"
+    expect "*p0 says winner = $winner*" "$quorate" replay "$scratch/run.jsonl" --node "$node ${variant%-*}-none"
 done
 
 # check_repair REQUIREMENT BUGGY REPAIRED: the bug is found, and its saved run passes after the repair.

@@ -93,7 +93,10 @@ impl Session {
     ///
     /// # Errors
     /// If the adapter fails.
-    pub fn transcribe<T>(&self, simulate: impl FnOnce() -> T) -> Result<(T, Vec<Exchange>), String> {
+    pub fn transcribe<T>(
+        &self,
+        simulate: impl FnOnce() -> T,
+    ) -> Result<(T, Vec<Exchange>), String> {
         lock(&self.table).journal = Some(Vec::new());
         let result = simulate();
 

@@ -5,6 +5,8 @@
 
 use std::fmt::Write as _;
 
+use rustc_hash::FxHashMap;
+
 use crate::lines::Event;
 use crate::table::{DOWN, Id, Table};
 
@@ -21,37 +23,34 @@ pub struct Exchange {
     pub answer: String,
 }
 
-/// A node from one boot on.
-struct Life {
-    state: Id,
-    events: Vec<Id>,
-}
-
 /// Gives the `steps` of a run to the adapter. Each step is a state with the event that follows.
 pub(crate) fn exchanges(table: &mut Table, steps: &[(Id, Id)]) -> Result<Vec<Exchange>, String> {
-    // For each process, the last life is the one whose node the adapter holds.
-    let mut lives = Vec::from_iter((0..table.n).map(|_| Vec::<Life>::new()));
+    // Before a crash within a step, the simulator tries that step out. A step that changes its
+    // node cannot follow itself otherwise, except at a twin, whose node then learns nothing new.
+    let mut steps = steps.to_vec();
+    steps.dedup_by(|step, previous| step == previous && table.steps[&*step].to != step.0);
+
+    // The state of each node in the adapter, and the events that have led to each state in this
+    // run. The table may know a state by the events of another run.
+    let mut live = vec![DOWN; table.n.into()];
+    let mut histories = FxHashMap::<Id, Vec<Id>>::default();
     let mut exchanges = Vec::new();
 
-    for (from, event) in without_lost_writes(table, steps) {
+    for (from, event) in without_lost_writes(table, &steps) {
         let process = table.process(from, event);
-        let lives = &mut lives[usize::from(process)];
+        let mut history = if from == DOWN { Vec::new() } else { histories[&from].clone() };
 
         // The twins of a Byzantine node take turns in one place of the adapter. So the twin whose
         // turn comes gets all its events again.
-        let (mut events, mut given) = (Vec::new(), 0);
-        if from != DOWN {
-            let at = lives.iter().rposition(|life| life.state == from);
-            let at = at.expect("each step of a run continues a life");
-            events = lives.remove(at).events;
-            given = if at == lives.len() { events.len() } else { 0 };
-        }
-        events.push(event);
-
-        for event in &events[given..] {
+        let given = if live[usize::from(process)] == from { history.len() } else { 0 };
+        history.push(event);
+        for event in &history[given..] {
             exchanges.push(exchange(table, process, *event)?);
         }
-        lives.push(Life { state: table.steps[&(from, event)].to, events });
+
+        let to = table.steps[&(from, event)].to;
+        live[usize::from(process)] = to;
+        histories.insert(to, history);
     }
     Ok(exchanges)
 }

@@ -10,6 +10,7 @@ mod libraries;
 mod lists;
 mod output;
 mod program;
+mod saved_lines;
 mod search_checkpoints;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate");
