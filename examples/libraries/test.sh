@@ -99,6 +99,14 @@ part_hashicorp() {
     go_with_debian run quorate/overlay test quorate/hashicorp-raft
 }
 
+# The guide's way to read a library's coverage.
+part_coverage() {
+    local program="$scratch/covered-node"
+    go -C go run quorate/overlay build -cover -coverpkg=./tickets,./tickets-node -o "$program" ./tickets-node
+    GOCOVERDIR="$scratch" expect 'violated: agreement' check --node "$program"
+    go tool covdata percent -i "$scratch" | grep -E 'quorate/tickets\s+coverage: 100'
+}
+
 part_membership() {
     expect 'no-violation' check --node memberlist-node
     expect 'no-violation' check --node serf-node
@@ -152,7 +160,7 @@ part_gaggle() {
 
 shift
 (($#)) || set -- install violations members missed traitors gossip locks others election pysyncobj gaggle \
-    hashicorp membership older_go
+    hashicorp coverage membership older_go
 for part in "$@"; do
     "part_$part"
 done

@@ -98,6 +98,8 @@ pages! {
     testers: "docs/tutorials/check-a-history.md",
     databases: "docs/how-to/sql-databases.md",
     implementers: "docs/how-to/write-an-adapter.md",
+    go_libraries: "docs/how-to/go-libraries.md",
+    library_tests: "docs/how-to/library-tests-and-coverage.md",
     embedded: "docs/how-to/bit-flips.md",
     byzantine: "docs/how-to/byzantine-store.md",
 }
