@@ -22,20 +22,22 @@ use quorate_problems::AtomicCommitment;
 use super::{ABORT, COMMIT, Config, cost, reply_timeout_ticks, send_to_others};
 
 rules! {
-    PREPARE = "1": "the coordinator asks all others for their votes";
-    VOTE = "2": "a process that is asked votes yes or no; if it votes no, it aborts";
-    REFUSED = "3a": "after a no, or if a vote is late, the coordinator aborts and tells all";
-    PRECOMMIT = "3b": "when all have voted yes, the coordinator sends pre-commit to all";
-    READY = "4": "a process that receives pre-commit is ready to commit, and acknowledges it";
-    COMMITS = "5": "when all have acknowledged, or on a timeout, the coordinator commits and tells \
-        all";
-    LEARN_DECISION = "6": "a process that learns the decision decides the same";
-    TAKE_OVER = "7": "a process that is undecided when its turn comes asks all for their states; \
-        one that is asked and has not voted aborts first";
-    ALL_UNSURE = "8a": "if none of them is ready to commit, the process that asked aborts and \
-        tells all";
-    SOME_READY = "8b": "if one of them is ready to commit, the process that asked goes on from \
-        3b, as the coordinator did";
+    PREPARE = "1": "The coordinator asks all other processes for their votes.";
+    VOTE = "2": "If a process is asked for its vote, then it votes yes or no. If it votes no, then \
+        it aborts.";
+    REFUSED = "3a": "If a vote is no or is late, then the coordinator aborts and tells all.";
+    PRECOMMIT = "3b": "If all have voted yes, then the coordinator sends pre-commit to all.";
+    READY = "4": "If a process receives pre-commit, then it becomes ready to commit, and \
+        acknowledges the message.";
+    COMMITS = "5": "If all have acknowledged pre-commit, or the wait times out, then the \
+        coordinator commits and tells all.";
+    LEARN_DECISION = "6": "If a process learns the decision, then it decides the same.";
+    TAKE_OVER = "7": "If a process is undecided when its turn comes, then it asks all for their \
+        states. If a process is asked and has not voted, then it aborts first.";
+    ALL_UNSURE = "8a": "If no reported state is ready to commit, then the process that asked \
+        aborts and tells all.";
+    SOME_READY = "8b": "If some reported state is ready to commit, then the process that asked \
+        takes the coordinator's place, and goes on from rule 3b.";
 }
 
 mutants! {

@@ -28,20 +28,22 @@ use quorate_threshold::{Config, EventContext, OneShot, OneShotHandlers, Threshol
 use super::{ABORT, COMMIT, check_votes, cost, reply_timeout_ticks};
 
 rules! {
-    PREPARE = "1": "the coordinator stores its yes and asks all others for their votes";
-    YES = "2a": "a process that is asked and wants to commit stores its yes, then votes yes";
-    NO = "2b": "a process that wants to abort votes no if it is asked, and aborts";
-    COMMITS = "3a": "when all have voted yes, the coordinator stores the decision to commit and \
-        tells all";
-    ABORTS = "3b": "after a no, or if a vote is late, the coordinator aborts and tells all";
-    LEARN_DECISION = "4": "a process that is told the decision stores it and decides";
-    NO_REQUEST = "5": "a process that is not asked in time, and has not voted, aborts";
-    UNSURE = "6a": "a process that has voted yes, and is not told the decision in time, asks all \
-        others";
-    ANSWER = "6b": "a process that is asked tells its decision; if it has not voted, it aborts \
-        first";
-    RECOVER = "7": "a process that restarts goes on from its disk; a coordinator without a \
-        decision aborts";
+    PREPARE = "1": "The coordinator stores its own yes, and asks all other processes for their \
+        votes.";
+    YES = "2a": "If a process is asked and wants to commit, then it stores its yes and votes yes.";
+    NO = "2b": "If a process wants to abort, then it aborts, and votes no when it is asked.";
+    COMMITS = "3a": "If all have voted yes, then the coordinator stores the decision to commit, \
+        and tells all.";
+    ABORTS = "3b": "If a vote is no or is late, then the coordinator aborts and tells all.";
+    LEARN_DECISION = "4": "If a process is told the decision, then it stores the decision and \
+        decides.";
+    NO_REQUEST = "5": "If a process has not voted and is not asked in time, then it aborts.";
+    UNSURE = "6a": "If a process has voted yes and is not told the decision in time, then it asks \
+        all others.";
+    ANSWER = "6b": "If a process is asked for the decision and knows it, then it answers. If it \
+        has not voted, then it aborts first.";
+    RECOVER = "7": "If a process restarts, then it goes on from its disk. If the coordinator finds \
+        no decision there, then it aborts.";
 }
 
 mutants! {

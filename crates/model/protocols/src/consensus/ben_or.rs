@@ -36,15 +36,19 @@ use self::description::{cost, recovery_ticks, tail};
 pub use self::message::Message;
 
 rules! {
-    REPORT = "1": "report the estimate to all";
-    PROPOSE = "2a": "of n-f reports more than n/2 name one value: propose it";
-    ABSTAIN = "2b": "of n-f reports too few name one value: propose nothing";
-    DECIDE = "3a": "of n-f proposals at least f+1 name one value: decide it, tell all";
-    ADOPT = "3b": "at least one of the proposals names a value: adopt it as the estimate";
-    TOSS = "3c": "too few proposals name a value: toss a local coin for the new estimate";
-    LEARN_DECISION = "4": "a process announces a decision: decide the same, tell all";
-    IMPLIED_VOTES = "5": "an announced decision counts as its sender's missing reports and \
-        proposals";
+    REPORT = "1": "In each round, report your value to all, and wait for n-f reports.";
+    PROPOSE = "2a": "If more than n/2 reports have the same value, then propose that value to all.";
+    ABSTAIN = "2b": "If no value has enough reports, then tell all that you propose nothing.";
+    DECIDE = "3a": "Wait for n-f proposals. If at least f+1 have the same value, then decide that \
+        value and tell all.";
+    ADOPT = "3b": "If a value was proposed, but too rarely to decide, then make it your value for \
+        the next round.";
+    TOSS = "3c": "If there is no value to adopt, then toss a coin to get your value for the next \
+        round.";
+    LEARN_DECISION = "4": "If another process announces a decision, then decide the same and tell \
+        all.";
+    IMPLIED_VOTES = "5": "If a process has announced a decision, then count that as its missing \
+        reports and proposals.";
 }
 
 mutants! {
@@ -60,7 +64,7 @@ mutants! {
     COMMON_COIN = "common-coin" breaks TOSS: "uses one coin for all: the first toss reveals it to \
         an adversary while others can still be led to either value",
         "common knowledge; found by Aguilera, Toueg 2012";
-    NEVER_TOSSES = "never-tosses" breaks TOSS: "keeps its estimate, and tosses no coin", "";
+    NEVER_TOSSES = "never-tosses" breaks TOSS: "keeps its own value, and tosses no coin", "";
     NEVER_ABSTAINS = "never-abstains" breaks ABSTAIN: "proposes the most frequent value of the \
         reports, however few name it", "";
     BELIEVES_ONE = "believes-one" breaks LEARN_DECISION: "decides what a single process tells, \
@@ -71,10 +75,24 @@ mutants! {
 pub(crate) fn byzantine_rules() -> Vec<Rule> {
     let mut rules = RULES.to_vec();
     for (rule, text) in [
-        (PROPOSE, "of n-f reports more than (n+f)/2 name one value: propose it"),
-        (DECIDE, "of n-f proposals more than (n+f)/2 name one value: decide it, tell all"),
-        (ADOPT, "at least f+1 of the proposals name one value: adopt it as the estimate"),
-        (LEARN_DECISION, "f+1 processes announce the same decision: decide it, tell all"),
+        (
+            PROPOSE,
+            "If more than (n+f)/2 reports have the same value, then propose that value to all.",
+        ),
+        (
+            DECIDE,
+            "Wait for n-f proposals. If more than (n+f)/2 have the same value, then decide that \
+            value and tell all.",
+        ),
+        (
+            ADOPT,
+            "If a value has at least f+1 proposals, but too few to decide, then make it your value \
+            for the next round.",
+        ),
+        (
+            LEARN_DECISION,
+            "If f+1 processes announce the same decision, then decide the same and tell all.",
+        ),
     ] {
         rules[usize::from(rule.0)].text = text;
     }
@@ -135,9 +153,7 @@ impl<K: BenOrFaultModel> BenOrProcess<K> {
         let is_enough =
             |(_, most): &(Value, Count<'_>)| *most >= view.threshold("propose", majority);
         let most = reports.most_frequent();
-        view.draw_tally("of n-f or more reports, equal:", most, || {
-            view.threshold("propose", majority)
-        });
+        view.draw_tally("equal reports", most, || view.threshold("propose", majority));
         if view.has_mutation(NEVER_TOSSES) {
             self.estimate = MutantState(self.value);
         }
@@ -155,7 +171,7 @@ impl<K: BenOrFaultModel> BenOrProcess<K> {
                 && !view.has_mutation(TOSSES_ANYWAY)
         };
         let most = view.tally(Message::value).most_frequent();
-        view.draw_tally("of n-f or more proposals:", most, || view.threshold("decide", enough));
+        view.draw_tally("equal proposals", most, || view.threshold("decide", enough));
         let estimate = self.estimate.0.take();
         self.value = Some(match most {
             Some((value, most)) if most >= view.threshold("decide", enough) => {

@@ -33,16 +33,19 @@ use crate::detector::heartbeat::{self, HeartbeatDetector};
 use crate::quorum::majority;
 
 rules! {
-    ESTIMATE = "P1": "send the estimate, and the round of its last update, to the coordinator";
-    PROPOSE = "P2": "the coordinator has estimates from a majority: it proposes the most recently \
-        updated one to all";
-    ACK = "P3a": "the proposal arrives: take it as the estimate, and acknowledge it to the \
-        coordinator";
-    NACK = "P3b": "the coordinator is suspected before that: refuse, and go to the next round";
-    DECIDE = "P4a": "a majority acknowledged the coordinator's proposal, so the value is locked: \
-        multicast the decision";
-    FAIL = "P4b": "a process among a majority refused: the coordinator goes to the next round";
-    DELIVER = "R": "deliver the decision: pass it on to all, then decide";
+    ESTIMATE = "P1": "In each round, send the coordinator your estimate, and the round in which \
+        you last updated it.";
+    PROPOSE = "P2": "If the coordinator has estimates from a majority, then it proposes the most \
+        recently updated estimate to all.";
+    ACK = "P3a": "If the proposal arrives, then take it as your estimate, and acknowledge it to \
+        the coordinator.";
+    NACK = "P3b": "If you suspect the coordinator before its proposal arrives, then refuse, and go \
+        to the next round.";
+    DECIDE = "P4a": "If a majority has acknowledged the proposal, then its value is locked, and \
+        the coordinator multicasts the decision.";
+    FAIL = "P4b": "If a majority has answered and one answer is a refusal, then the coordinator \
+        goes to the next round.";
+    DELIVER = "R": "If the decision arrives, then pass it on to all, and decide.";
 }
 
 mutants! {

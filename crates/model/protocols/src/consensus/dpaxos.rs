@@ -67,18 +67,21 @@ impl fmt::Display for Ballot {
 pub type Vote = (Ballot, Value);
 
 rules! {
-    PREPARE = "1a": "choose a ballot that was never used, and send it to all: its intent is that \
-        the next process alone will accept in it";
-    PROMISE = "1b": "store the promise to ignore smaller ballots, and the intent; report the last \
-        vote and the intents of smaller ballots";
-    EXPAND = "2": "with promises from a majority, from the ballot's quorum and from all who are \
-        named in reported intents: take the value of the largest ballot reported, or one's own";
-    ACCEPTED = "2b": "accept and store the value, unless a larger ballot was promised";
-    CHOSEN = "4": "the ballot's quorum accepted the value: it is chosen; decide it, and tell all";
-    FORGET = "3": "the value is accepted in the new quorum: all may forget the intents of smaller \
-        ballots";
-    LEARN_DECISION = "told": "another process has learned which value is chosen: decide it";
-    RETRY = "retry": "no decision after a random time: try again with a larger ballot";
+    PREPARE = "1a": "Choose a ballot that was never used, and send it to all with its intent: only \
+        the next process will accept in this ballot.";
+    PROMISE = "1b": "If no larger ballot was promised, then store the intent and the promise to \
+        ignore smaller ballots. Report your last vote, and the intents of smaller ballots.";
+    EXPAND = "2": "If a majority, the ballot's quorum and all processes in the reported intents \
+        have promised, then take the value of the largest reported ballot, or else your own value.";
+    ACCEPTED = "2b": "If no larger ballot was promised, then accept the value and store it.";
+    CHOSEN = "4": "If the ballot's quorum has accepted the value, then the value is chosen. Decide \
+        it, and tell all.";
+    FORGET = "3": "If the new quorum has accepted the value, then all may forget the intents of \
+        smaller ballots.";
+    LEARN_DECISION = "told": "If another process tells you which value is chosen, then decide that \
+        value.";
+    RETRY = "retry": "If there is no decision after a random time, then try again with a larger \
+        ballot.";
 }
 
 mutants! {

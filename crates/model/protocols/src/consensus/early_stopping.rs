@@ -24,12 +24,13 @@ use quorate_kernel::{
 use quorate_problems::Consensus;
 
 rules! {
-    SEND = "1": "in every round send the estimate, and whether it is known to be final, to all";
-    LEARN = "2": "keep the smallest estimate received";
-    KNOW = "3": "the estimate is final if as many processes were heard as in the round before, or \
-        if one says that its estimate is final";
-    DECIDE = "4": "decide the estimate and halt, once all were told that it is final";
-    DEADLINE = "5": "at the end of round f+1 decide the estimate";
+    SEND = "1": "In every round, send your estimate to all, and say whether you know that it is \
+        final.";
+    LEARN = "2": "Keep the smallest estimate that you have received.";
+    KNOW = "3": "If you heard as many processes as in the round before, or a process says that its \
+        estimate is final, then your estimate is final.";
+    DECIDE = "4": "If you have told all that your estimate is final, then decide it and halt.";
+    DEADLINE = "5": "If round f+1 has ended, then decide your estimate.";
 }
 
 mutants! {

@@ -26,10 +26,12 @@ use crate::eig_tree::{EigPaths, EigTreeLevel, check_tree_size, level_lies, max_d
 use crate::tally::majority;
 
 rules! {
-    RELAY = "1": "in round k send the values of all paths of length k-1 without oneself to all";
-    GATHER = "2": "val(x.j) = what j sent for x; the default if it is missing or garbage";
-    RESOLVE = "3": "from the leaves up, a node takes the strict majority of its children";
-    DECIDE = "4": "after round f+1 decide the value of the root";
+    RELAY = "1": "In round k, send to all the values of the paths of length k-1 that do not \
+        contain you.";
+    GATHER = "2": "Set val(x.j) to the value that j sent for the path x. If that value is missing \
+        or invalid, then take the default.";
+    RESOLVE = "3": "From the leaves up, give each node the strict majority of its children.";
+    DECIDE = "4": "If round f+1 has ended, then decide the value of the root.";
 }
 
 mutants! {

@@ -24,9 +24,9 @@ use quorate_threshold::{Config, RoundView, Scope, Synchronous, ThresholdRounds};
 use crate::mutants::{is_time_to_decide, repeats_early_decision};
 
 rules! {
-    FLOOD = "1": "in every round send the values not sent before to all";
-    LEARN = "2": "add every value received to the set W";
-    DECIDE = "3": "after round f+1 decide the smallest value of W";
+    FLOOD = "1": "In every round, send to all the values that you have seen and not sent yet.";
+    LEARN = "2": "If a value arrives, then add it to the values that you have seen.";
+    DECIDE = "3": "If round f+1 has ended, then decide the smallest value that you have seen.";
 }
 
 mutants! {
@@ -36,7 +36,7 @@ mutants! {
         it learns", "";
     QUIET_ROUND = "quiet-round" breaks DECIDE: "decides after the first round that brought nothing \
         new, as if nobody could know more", "";
-    WITHOUT_LEARN = "without-2" breaks LEARN: "adds nothing to W, and so decides its own value", "";
+    WITHOUT_LEARN = "without-2" breaks LEARN: "ignores all values that arrive, and so decides its own value", "";
 }
 
 /// FloodSet, as the engines run it.

@@ -31,15 +31,17 @@ use quorate_problems::LatticeAgreement;
 use crate::quorum::majority;
 
 rules! {
-    DISCLOSE = "1a": "begin a round: tell all the values that are added in it; pass on what others \
-        add";
-    PROPOSE = "1b": "n-f processes have said what they add: propose the set of all known values";
-    ACCEPT = "2a": "accept a set that contains the last one accepted, if each of its values was \
-        added in some round";
-    REFUSE = "2b": "otherwise send back what the set lacks";
-    REFINE = "2c": "a set was refused: once each value of the refusal is known to be added in some \
-        round, add what the set lacks, and propose the new one";
-    DECIDE = "3": "a majority has accepted the set: decide it";
+    DISCLOSE = "1a": "To begin a round, tell all which values you add in it. Pass on the values \
+        that others add.";
+    PROPOSE = "1b": "If n-f processes have said what they add, then propose the set of all known \
+        values.";
+    ACCEPT = "2a": "If a set contains the last set that you accepted, and each of its values was \
+        added in some round, then accept it.";
+    REFUSE = "2b": "If a set does not contain the last set that you accepted, then send back the \
+        values that it lacks.";
+    REFINE = "2c": "If your set was refused, and each value in the refusal is known to be added in \
+        some round, then add those values and propose the new set.";
+    DECIDE = "3": "If a majority has accepted your set, then decide it.";
 }
 
 mutants! {
@@ -297,7 +299,7 @@ impl Protocol for LatticeAgreementProcess {
                 snapshots, where the order of updates does not matter.\n\n\
                 With --set each=TIMES, each process proposes that many values in turn: first its \
                 input, then the values that follow it.\n\n\
-                The mutants trusts-refusal and holds-last-arrived were errors of this \
+                The mutants trusts-refusal and holds-last-arrived were bugs of this \
                 implementation. The Quint specification of the published repair has neither.",
             timing: Timing::Asynchronous,
             faults: Faults::Crash,

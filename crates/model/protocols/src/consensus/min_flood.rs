@@ -22,9 +22,9 @@ use quorate_threshold::{Config, RoundView, Scope, Synchronous, ThresholdRounds};
 use crate::mutants::{is_time_to_decide, repeats_early_decision};
 
 rules! {
-    FLOOD = "1": "send the smallest value known to all, if it has not been sent yet";
-    LEARN = "2": "keep the smallest value received";
-    DECIDE = "3": "after round f+1 decide it";
+    FLOOD = "1": "If you have not sent your smallest value yet, then send it to all.";
+    LEARN = "2": "If a smaller value arrives, then keep it in place of yours.";
+    DECIDE = "3": "If round f+1 has ended, then decide your smallest value.";
 }
 
 mutants! {

@@ -32,18 +32,23 @@ pub(crate) mod message;
 pub use self::message::{BinarySet, Message};
 
 rules! {
-    BVAL = "1": "send BVAL of the estimate to all";
-    RELAY = "2": "f+1 sent BVAL of one value: send it too";
-    BIN = "3": "2f+1 sent BVAL of one value: the value is valid, since a correct process holds it";
-    AUX = "4": "send AUX of the first valid value to all";
-    CONF = "5": "with n-f AUX of valid values, send CONF of the set of these values to all";
-    SINGLE_VALUE = "6a": "with n-f CONF of valid sets, ask for the coin; if they all hold one \
-        value, adopt it as the estimate";
-    DECIDE = "6b": "the coin shows that one value: decide it, and tell all by TERM";
-    COIN = "6c": "both values are in the sets: adopt the coin as the estimate";
-    LEARN_DECISION = "7": "f+1 announced the same decision: decide it, and tell all by TERM";
-    HALT = "8": "2f+1 announced the same decision, so all will learn it: halt";
-    IMPLIED_VOTES = "9": "TERM counts as the BVAL, AUX and CONF of its sender in later rounds";
+    BVAL = "1": "In each round, send BVAL of your estimate to all.";
+    RELAY = "2": "If f+1 processes have sent BVAL of one value, then send it too.";
+    BIN = "3": "If 2f+1 processes have sent BVAL of one value, then the value is valid, because a \
+        correct process holds it.";
+    AUX = "4": "If a value is the first to become valid, then send AUX of it to all.";
+    CONF = "5": "If n-f processes have sent AUX of valid values, then send CONF of the set of \
+        these values to all.";
+    SINGLE_VALUE = "6a": "If n-f processes have sent CONF of valid sets, then ask for the coin. If \
+        the sets hold only one value, then adopt it as your estimate.";
+    DECIDE = "6b": "If the coin shows that one value, then decide it, and send TERM to all.";
+    COIN = "6c": "If the sets hold both values, then adopt the coin as your estimate.";
+    LEARN_DECISION = "7": "If f+1 processes have announced the same decision, then decide it, and \
+        send TERM to all.";
+    HALT = "8": "If 2f+1 processes have announced the same decision, then halt, because all will \
+        learn it.";
+    IMPLIED_VOTES = "9": "If a process has sent TERM, then count that as its BVAL, AUX and CONF in \
+        later rounds.";
 }
 
 mutants! {

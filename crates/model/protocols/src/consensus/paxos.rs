@@ -35,20 +35,25 @@ use quorate_threshold::voting::{NoVoters, Voting, VotingContext, VotingHandlers,
 use crate::quorum::majority;
 
 rules! {
-    PREPARE = "1a": "choose a ballot that was never used, store it, and send Prepare to all";
-    PROMISE = "1b": "store the promise to reject smaller ballots, and report the last accepted \
-        value";
-    ACCEPT = "2a": "with promises from a majority, ask all to accept the value that was reported \
-        with the largest ballot, or one's own if none was";
-    ACCEPTED = "2b": "accept and store the value, unless a larger ballot was promised";
-    REFUSE = "nack": "a ballot is smaller than the promised one: reject it, and return the \
-        promised one";
-    CHOSEN = "learn": "a majority accepted a value in one ballot: it is chosen; decide it, and \
-        tell all";
-    LEARN_DECISION = "told": "another process has learned which value is chosen: decide it";
-    RETRY = "retry": "no decision after a random time: try again with a larger ballot";
-    ASK = "ask": "a process without a proposal asks which value is chosen";
-    ANSWER = "answer": "tell a process that asks which value is chosen";
+    PREPARE = "1a": "To propose, choose a ballot that was never used, store it, and send prepare \
+        to all.";
+    PROMISE = "1b": "If prepare arrives and no larger ballot was promised, then store a promise to \
+        reject smaller ballots, and report the last accepted value.";
+    ACCEPT = "2a": "If a majority has promised, then ask all to accept the reported value with the \
+        largest ballot. If none was reported, then take your own value.";
+    ACCEPTED = "2b": "If accept arrives and no larger ballot was promised, then accept the value \
+        and store it.";
+    REFUSE = "nack": "If a ballot is smaller than the promised one, then reject it, and return the \
+        promised ballot.";
+    CHOSEN = "learn": "If you hear that a majority has accepted a value in one ballot, then decide \
+        that value and tell all.";
+    LEARN_DECISION = "told": "If another process tells you which value is chosen, then decide that \
+        value.";
+    RETRY = "retry": "If there is no decision after a random time, then try again with a larger \
+        ballot.";
+    ASK = "ask": "If you time out and have nothing to propose, then ask the others which value is \
+        chosen.";
+    ANSWER = "answer": "If a process asks which value is chosen and you know it, then answer.";
 }
 
 mutants! {
@@ -267,6 +272,10 @@ fn quorums<'a>(cx: &Cx<'a>) -> (&'a Threshold, &'a Threshold) {
 }
 
 impl Acceptor {
+    /// The name of the figure with an acceptor's vote. The lab counts equal votes, to draw the
+    /// moment at which a value is chosen. No process need ever know that moment.
+    const VOTE: &'static str = "(vote)";
+
     fn on_prepare(ballot: Ballot, cx: &mut VotingContext<'_, Self>) {
         let AcceptorDisk { promised, mut accepted } = *cx.stable();
         if ballot < promised {
@@ -291,6 +300,7 @@ impl Acceptor {
             return Self::reject(ballot, cx);
         }
         cx.cite(ACCEPTED);
+        cx.draw(Self::VOTE, || Figure::Text(format!("{} in ballot {ballot}", value.marked())));
         let is_new = cx.stable().accepted != Some((ballot, value));
         if is_new && cx.config.reports_votes && cx.is_monitored() {
             cx.output(VoteOrDecision::Vote(ballot, value));

@@ -24,12 +24,15 @@ use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, ThresholdR
 use crate::mutants::is_time_to_decide;
 
 rules! {
-    VOTE = "1": "in the first round of a phase send x to all";
-    COUNT = "2": "maj = the most frequent value received, mult = how often it came";
-    KING_SENDS = "3": "in the second round the king of the phase sends its maj to all";
-    KEEP = "4": "if mult > n/2 + f, or being the king, x = maj";
-    OBEY = "5": "else x = the king's value, the default if it sent none";
-    DECIDE = "6": "after f+1 phases decide x";
+    VOTE = "1": "In the first round of a phase, send your value x to all.";
+    COUNT = "2": "Let maj be the most frequent value that you received, and mult its number of \
+        votes.";
+    KING_SENDS = "3": "If you are the king of the phase, then send your maj to all in the second \
+        round.";
+    KEEP = "4": "If mult > n/2 + f, or you are the king, then set x to maj.";
+    OBEY = "5": "If rule 4 does not apply, then set x to the king's value, or to the default if \
+        the king sent none.";
+    DECIDE = "6": "If f+1 phases have ended, then decide x.";
 }
 
 mutants! {

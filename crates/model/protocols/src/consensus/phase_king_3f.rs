@@ -27,14 +27,17 @@ use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, Tally, Thr
 use crate::mutants::is_time_to_decide;
 
 rules! {
-    VOTE = "1": "in the first round of a phase send V to all";
-    PROPOSE = "2": "V = the value that came at least n-f times, 2 if none did";
-    TELL = "3": "in the second round send V, be it 0, 1 or 2, to all";
-    ADOPT = "4": "V = the smallest value that came more than f times, if one did";
-    KING_SENDS = "5": "in the third round the king of the phase sends min(1, V) to all";
-    KEEP = "6": "if V is not 2 and came at least n-f times, keep it";
-    OBEY = "7": "else V = the king's value, 0 if it sent none";
-    DECIDE = "8": "after f+1 phases decide V";
+    VOTE = "1": "In the first round of a phase, send V to all.";
+    PROPOSE = "2": "If a value came at least n-f times, then set V to that value. Otherwise set V \
+        to 2.";
+    TELL = "3": "In the second round, send V to all, whether it is 0, 1 or 2.";
+    ADOPT = "4": "If some value came more than f times, then set V to the smallest such value.";
+    KING_SENDS = "5": "If you are the king of the phase, then send min(1, V) to all in the third \
+        round.";
+    KEEP = "6": "If V is not 2 and came at least n-f times, then keep V.";
+    OBEY = "7": "If rule 6 does not apply, then set V to the king's value, or to 0 if the king \
+        sent none.";
+    DECIDE = "8": "If f+1 phases have ended, then decide V.";
 }
 
 mutants! {

@@ -24,8 +24,9 @@ use quorate_kernel::{
 use quorate_problems::Consensus;
 
 rules! {
-    TELL = "1": "send the proposal to all";
-    ACCEPT = "2": "four fifths of the process's list propose a value: accept it";
+    TELL = "1": "Send your proposal to all.";
+    ACCEPT = "2": "If four fifths of the processes on your list propose a value, then accept that \
+        value.";
 }
 
 mutants! {

@@ -24,11 +24,14 @@ use super::phase_king_3f::PhaseKing3fProcess;
 use crate::composition::TwoStageMessage;
 
 rules! {
-    TELL = "T1": "in round 1 send the proposal to all";
-    KEEP = "T2": "x = the value that came at least n-f times, ⊥ if none did";
-    SECOND = "T3": "in round 2 send x to all";
-    COUNT = "T4": "z = the most frequent value that came; propose 1 if it came n-f times, else 0";
-    DECIDE = "T5": "if the binary consensus decides 1 decide z, else the default";
+    TELL = "T1": "In round 1, send your proposal to all.";
+    KEEP = "T2": "If a value came at least n-f times, then set x to that value. Otherwise set x to \
+        ⊥.";
+    SECOND = "T3": "In round 2, send x to all.";
+    COUNT = "T4": "Let z be the most frequent value that came. If z came n-f times, then propose 1 \
+        to the binary consensus. Otherwise propose 0.";
+    DECIDE = "T5": "If the binary consensus decides 1, then decide z. Otherwise decide the \
+        default.";
 }
 
 mutants! {

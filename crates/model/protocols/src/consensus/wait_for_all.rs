@@ -19,8 +19,9 @@ use quorate_threshold::automaton::Schedule;
 use quorate_threshold::{Config, Count, RoundView, Scope, Synchronous, ThresholdRounds};
 
 rules! {
-    TELL = "1": "in round 1 send the proposal to all";
-    DECIDE = "2": "when n values have come, decide a function of them: min or majority";
+    TELL = "1": "In round 1, send your proposal to all.";
+    DECIDE = "2": "If all n values have arrived, then decide a fixed function of them: the minimum \
+        or the majority.";
 }
 
 mutants! {

@@ -22,8 +22,9 @@ use quorate_problems::Consensus;
 use super::wait_for_all::RULE;
 
 rules! {
-    TELL = "1": "send the proposal to all";
-    DECIDE = "2": "when n values have come, decide a function of them: min or majority";
+    TELL = "1": "Send your proposal to all.";
+    DECIDE = "2": "If all n values have arrived, then decide a fixed function of them: the minimum \
+        or the majority.";
 }
 
 /// The state of one process of wait-for-all on an asynchronous network.

@@ -19,14 +19,15 @@ use quorate_kernel::{
 use quorate_problems::LeaderElection;
 
 rules! {
-    CHECK = "1": "ask the leader in each period whether it leads; it answers";
-    START_ELECTION = "2": "the leader does not answer within 2D, or the process has just started: \
-        begin an election, and call all processes with greater numbers";
-    ANSWER = "3": "a smaller one calls: say that one is up, and begin an election too";
-    LEAD = "4": "no greater one answers within 2D: lead, and tell all";
-    RETRY_ELECTION = "5": "a greater one has answered, and nobody has come to lead: begin another \
-        election";
-    FOLLOW = "6": "a process says that it leads: follow it";
+    CHECK = "1": "In each period, ask the leader whether it still leads. The leader answers.";
+    START_ELECTION = "2": "If you have just started, or the leader does not answer within 2D, then \
+        begin an election: call all processes with greater numbers.";
+    ANSWER = "3": "If a process with a smaller number calls, then answer that you are up, and \
+        begin an election too.";
+    LEAD = "4": "If no process with a greater number answers within 2D, then lead, and tell all.";
+    RETRY_ELECTION = "5": "If a process with a greater number has answered, but nobody has become \
+        leader, then begin another election.";
+    FOLLOW = "6": "If a process says that it leads, then follow it.";
 }
 
 mutants! {

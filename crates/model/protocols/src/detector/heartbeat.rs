@@ -22,11 +22,11 @@ use quorate_kernel::{
 use quorate_problems::{DetectorOutput, FailureDetection};
 
 rules! {
-    HEARTBEAT = "beat": "every period T, send a heartbeat to all others";
-    SUSPECT = "suspect": "suspect a process that was not heard from for longer than its timeout, T \
-        + D";
-    TRUST = "trust": "trust a suspected process again when it is heard from, and increase its \
-        timeout";
+    HEARTBEAT = "beat": "In every period T, send a heartbeat to all other processes.";
+    SUSPECT = "suspect": "If a process has been silent for longer than its timeout, at first T + \
+        D, then suspect it. D is the bound on delays.";
+    TRUST = "trust": "If a suspected process is heard from, then trust it again, and increase its \
+        timeout.";
 }
 
 mutants! {

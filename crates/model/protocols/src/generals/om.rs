@@ -27,12 +27,16 @@ use crate::eig_tree::{EigPaths, EigTreeLevel, check_tree_size, level_lies, max_d
 use crate::tally::majority;
 
 rules! {
-    ORDER = "1": "the commander sends its value to every lieutenant";
-    OBEY = "OM(0)": "a lieutenant uses the value received, RETREAT if none came";
-    RELAY = "2": "lieutenant i, as the commander of OM(m-1), sends what it received to the others";
-    GATHER = "3a": "v_j = what came from j in step 2, RETREAT if nothing did";
-    MAJORITY = "3b": "use majority(v_1, ..., v_(n-1)), where v_i is what i received itself";
-    OWN_ORDER = "4": "the commander keeps to its own order";
+    ORDER = "1": "The commander sends its order to every lieutenant.";
+    OBEY = "OM(0)": "If there is no round left to pass the order on, then a lieutenant uses the \
+        order that it received, or retreat if none came.";
+    RELAY = "2": "If rounds are left, then each lieutenant passes the order that it received on to \
+        the others, as their commander.";
+    GATHER = "3a": "A lieutenant notes the order that each other lieutenant has passed on. If none \
+        came, then it notes retreat.";
+    MAJORITY = "3b": "A lieutenant uses the majority of the noted orders and the order that it \
+        received itself.";
+    OWN_ORDER = "4": "The commander follows its own order.";
 }
 
 mutants! {
@@ -42,7 +46,7 @@ mutants! {
     HEARSAY = "hearsay-only" breaks MAJORITY: "leaves what it received itself out of the \
         majority", "";
     LEFT_OUT = "missing-left-out" breaks GATHER: "leaves a missing value out of the majority, \
-        instead of counting RETREAT", "";
+        instead of counting retreat", "";
 }
 
 /// The rule that picks a value when none has a majority.

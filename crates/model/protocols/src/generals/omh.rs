@@ -22,11 +22,11 @@ use quorate_kernel::{
 use quorate_problems::Generals;
 
 rules! {
-    ORDER = "1": "the commander sends its value to every lieutenant";
-    RELAY = "2": "each lieutenant tells the others what it received, or that it received nothing";
-    MAJORITY = "3": "use the majority of what came, where \"received nothing\" is a value, and a \
-        lieutenant that said nothing is left out; RETREAT without a majority";
-    OWN_ORDER = "4": "the commander keeps to its own order";
+    ORDER = "1": "The commander sends its order to every lieutenant.";
+    RELAY = "2": "Each lieutenant tells the others what it received, or that it received nothing.";
+    MAJORITY = "3": "Use the majority of the reports, where \"received nothing\" counts as a \
+        value, and a silent lieutenant is left out. If there is no majority, then retreat.";
+    OWN_ORDER = "4": "The commander follows its own order.";
 }
 
 mutants! {

@@ -27,11 +27,14 @@ use quorate_kernel::{
 use quorate_problems::Generals;
 
 rules! {
-    ORDER = "1": "the commander signs its order and sends it to every lieutenant";
-    ACCEPT = "2": "in round k accept an order with k signatures, the commander's first; V += order";
-    RELAY = "3": "sign what was new in V, and send it to all who have not signed it";
-    CHOOSE = "4": "after round m+1 obey the only order in V, or else RETREAT";
-    OWN_ORDER = "5": "the commander keeps to its own order";
+    ORDER = "1": "The commander signs its order, and sends it to every lieutenant.";
+    ACCEPT = "2": "If an order arrives in round k with k signatures, the commander's first, then \
+        accept it.";
+    RELAY = "3": "If an accepted order is new, then sign it, and send it to all who have not \
+        signed it.";
+    CHOOSE = "4": "If exactly one order is accepted after round f+1, then obey it. Otherwise \
+        retreat.";
+    OWN_ORDER = "5": "The commander follows its own order.";
 }
 
 mutants! {

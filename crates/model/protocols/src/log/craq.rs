@@ -25,15 +25,17 @@ use quorate_kernel::{
 use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
 
 rules! {
-    WRITE = "1": "the head gives a write the next number, and each process keeps it as a dirty \
-        version and passes it on";
-    COMMIT = "2a": "the tail commits the version, and acknowledges it up the chain";
-    CLEAN = "2b": "an acknowledged version is clean: drop all older ones";
-    READ = "3a": "a read finds the newest version clean: answer with it";
-    QUERY_TAIL = "3b": "a read finds the newest version dirty: ask the tail for the number of the \
-        last committed version";
-    ANSWER = "3c": "the tail has named a version: answer with it, or with the oldest one kept if \
-        it was dropped";
+    WRITE = "1": "The head gives each write the next number. Each process keeps the write as a \
+        dirty version, and passes it on.";
+    COMMIT = "2a": "If a version reaches the tail, then the tail commits it, and acknowledges it \
+        up the chain.";
+    CLEAN = "2b": "If a version is acknowledged, then it is clean, and all older versions are \
+        dropped.";
+    READ = "3a": "If a read finds that the newest version is clean, then answer with that version.";
+    QUERY_TAIL = "3b": "If a read finds that the newest version is dirty, then ask the tail for \
+        the number of the last committed version.";
+    ANSWER = "3c": "If the tail names a version, then answer with it. If that version was dropped, \
+        then answer with the oldest version that is kept.";
 }
 
 mutants! {

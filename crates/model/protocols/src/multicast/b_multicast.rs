@@ -23,8 +23,8 @@ use quorate_problems::Multicast;
 use super::common::{Config, MulticastId, send_others};
 
 rules! {
-    SEND = "B-multicast": "send the message to every process, oneself included";
-    DELIVER = "B-deliver": "deliver what comes";
+    SEND = "B-multicast": "To multicast a message, send it to every process, including yourself.";
+    DELIVER = "B-deliver": "If a message arrives, then deliver it.";
 }
 
 mutants! {

@@ -23,12 +23,13 @@ use quorate_threshold::{Count, EventContext, ThresholdHandlers};
 use super::instances::{MulticastHandlers, PerMulticast};
 
 rules! {
-    INIT = "1": "the sender sends its message to all";
-    ECHO = "2": "send ECHO to all for the first message that the sender sent under a number";
-    READY = "3": "more than half of n+f processes sent ECHO for one message: send READY for it to \
-        all";
-    AMPLIFY = "4": "f+1 processes sent READY for one message: send READY for it to all";
-    DELIVER = "5": "2f+1 processes sent READY for a message: deliver it";
+    INIT = "1": "The sender sends its message to all.";
+    ECHO = "2": "If a message is the sender's first with its number, then send ECHO for it to all.";
+    READY = "3": "If more than (n+f)/2 processes have sent ECHO for one message, then send READY \
+        for it to all.";
+    AMPLIFY = "4": "If f+1 processes have sent READY for one message, then send READY for it to \
+        all.";
+    DELIVER = "5": "If 2f+1 processes have sent READY for one message, then deliver it.";
 }
 
 mutants! {

@@ -25,10 +25,14 @@ use super::common::{Config, EagerRelay, MulticastId, MulticastMessage, NEVER, se
 use super::reliable::{relay_claim, relay_claims, relay_cost};
 
 rules! {
-    SEND = "CO-multicast": "count it in the clock, send both to all, and deliver it at once";
-    RELAY = "relay": "pass the first copy of another's message on to all";
-    HOLD = "hold back": "keep a message until all that its sender had delivered is delivered";
-    DELIVER = "CO-deliver": "deliver such a message, and count it in the clock";
+    SEND = "CO-multicast": "To multicast a message, count it in your vector clock, send both to \
+        all, and deliver it at once.";
+    RELAY = "relay": "If a message of another process arrives for the first time, then pass it on \
+        to all.";
+    HOLD = "hold back": "If the sender had delivered a message that you have not, then hold the \
+        new message back.";
+    DELIVER = "CO-deliver": "If you have delivered all that the sender of a message had, then \
+        deliver the message, and count it in your vector clock.";
 }
 
 mutants! {

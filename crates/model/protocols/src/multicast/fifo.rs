@@ -22,10 +22,13 @@ use super::common::{Config, EagerRelay, MulticastId, MulticastMessage, NEVER};
 use super::reliable::{relay_claim, relay_claims, relay_cost};
 
 rules! {
-    SEND = "FO-multicast": "give the message the next number, and send it to all, oneself included";
-    RELAY = "relay": "pass the first copy of another's message on to all";
-    HOLD = "hold back": "keep a message until all earlier ones of its sender are delivered";
-    DELIVER = "FO-deliver": "deliver the message whose number is next for its sender";
+    SEND = "FO-multicast": "To multicast a message, give it your next number, and send it to all, \
+        including yourself.";
+    RELAY = "relay": "If a message of another process arrives for the first time, then pass it on \
+        to all.";
+    HOLD = "hold back": "If an earlier message of the same sender is not delivered yet, then hold \
+        the new message back.";
+    DELIVER = "FO-deliver": "If a message has the next number of its sender, then deliver it.";
 }
 
 mutants! {

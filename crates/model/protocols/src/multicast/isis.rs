@@ -28,13 +28,13 @@ use super::sequencer::fault_intolerant_claims;
 use crate::quorum::majority;
 
 rules! {
-    SEND = "TO-multicast": "send the message to every process, oneself included";
-    PROPOSE = "propose": "hold the message, and propose to its sender a priority above all that \
-        are known";
-    AGREE = "agree": "with proposals from all, the sender tells all the largest: it is the \
-        message's priority";
-    DELIVER = "TO-deliver": "deliver the held message with the smallest priority, once that \
-        priority is agreed";
+    SEND = "TO-multicast": "To multicast a message, send it to every process, including yourself.";
+    PROPOSE = "propose": "If a message arrives, then hold it, and propose to its sender a priority \
+        above all that you know.";
+    AGREE = "agree": "If the sender has proposals from all, then it announces the largest as the \
+        message's priority.";
+    DELIVER = "TO-deliver": "If the smallest priority among the held messages is agreed, then \
+        deliver that message.";
 }
 
 mutants! {

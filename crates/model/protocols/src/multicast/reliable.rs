@@ -21,9 +21,10 @@ use super::common::NEVER;
 use super::instances::{MulticastHandlers, PerMulticast};
 
 rules! {
-    SEND = "R-multicast": "send the message to every process, oneself included";
-    RELAY = "relay": "pass the first copy of another's message on to all, before delivering it";
-    DELIVER = "R-deliver": "deliver the first copy";
+    SEND = "R-multicast": "To multicast a message, send it to every process, including yourself.";
+    RELAY = "relay": "If a message of another process arrives for the first time, then pass it on \
+        to all before you deliver it.";
+    DELIVER = "R-deliver": "If a message arrives for the first time, then deliver it.";
 }
 
 mutants! {

@@ -27,11 +27,12 @@ use quorate_problems::Multicast;
 use super::common::{Config as Common, MulticastId, MulticastMessage};
 
 rules! {
-    SEND = "TO-multicast": "send the message to all, or to the sequencer alone";
-    ORDER = "order": "the sequencer gives each message the next sequence number, and tells all";
-    KEEP = "keep": "keep a message until its sequence number is known, and a number until its turn \
-        comes";
-    DELIVER = "TO-deliver": "deliver the message with the next sequence number";
+    SEND = "TO-multicast": "To multicast a message, send it to all, or to the sequencer alone.";
+    ORDER = "order": "If the sequencer gets a message, then it gives the message the next sequence \
+        number, and tells all.";
+    KEEP = "keep": "If a message has no sequence number yet, or it is not that number's turn, then \
+        keep what you have.";
+    DELIVER = "TO-deliver": "If a message has the next sequence number, then deliver it.";
 }
 
 mutants! {

@@ -21,10 +21,12 @@ use super::instances::{MulticastHandlers, PerMulticast};
 use super::reliable::relay_cost;
 
 rules! {
-    SEND = "URB-multicast": "send the message to every process, oneself included";
-    RELAY = "relay": "pass the first copy of another's message on to all";
-    ACK = "ack": "note every process from which a copy came, and oneself";
-    DELIVER = "URB-deliver": "deliver a message once a majority is known to have a copy";
+    SEND = "URB-multicast": "To multicast a message, send it to every process, including yourself.";
+    RELAY = "relay": "If a message of another process arrives for the first time, then pass it on \
+        to all.";
+    ACK = "ack": "If a copy of a message arrives, then note that its sender and you have the \
+        message.";
+    DELIVER = "URB-deliver": "If a majority is known to have a message, then deliver it.";
 }
 
 mutants! {

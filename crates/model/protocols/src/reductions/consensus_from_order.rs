@@ -21,8 +21,8 @@ use super::order_from_consensus::TotalOrderFromConsensus;
 use crate::consensus::paxos::Paxos;
 
 rules! {
-    PROPOSE = "C1": "multicast the proposal in total order";
-    DECIDE = "C2": "decide the payload of the first message delivered";
+    PROPOSE = "C1": "Multicast your proposal in total order.";
+    DECIDE = "C2": "If a message is the first to be delivered, then decide its payload.";
 }
 
 mutants! {

@@ -26,8 +26,9 @@ use crate::vector::interactive_consistency::InteractiveConsistency;
 use crate::vector::interactive_consistency_signed::InteractiveConsistencySigned;
 
 rules! {
-    PROPOSE = "R1": "propose the value to the vector";
-    COUNT = "R2": "decide the most frequent entry of the vector, the smallest if several are";
+    PROPOSE = "R1": "Propose your value as your entry of the vector.";
+    COUNT = "R2": "If the vector is decided, then decide its most frequent entry, or the smallest \
+        of them at a tie.";
 }
 
 mutants! {

@@ -23,9 +23,11 @@ use crate::composition::{SubprotocolView, TwoStageMessage, lift_lies, project_in
 use crate::consensus::eig::Eig;
 
 rules! {
-    TELL = "R1": "in round 1 the commander sends its value to all";
-    PROPOSE = "R2": "everybody proposes what it was told, the default if nothing or garbage came";
-    AGREE = "R3": "decide what the consensus that starts in round 2 decides";
+    TELL = "R1": "In round 1, the commander sends its order to all.";
+    PROPOSE = "R2": "Propose the order that you were told. If it is missing or invalid, then \
+        propose the default.";
+    AGREE = "R3": "If the consensus that starts in round 2 decides a value, then decide that \
+        value.";
 }
 
 mutants! {

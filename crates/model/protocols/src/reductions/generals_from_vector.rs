@@ -23,8 +23,9 @@ use crate::tally::most_frequent;
 use crate::vector::interactive_consistency::InteractiveConsistency;
 
 rules! {
-    PROPOSE = "R1": "the commander proposes its order to the vector, and the others the default";
-    PICK = "R2": "decide the commander's entry of the vector";
+    PROPOSE = "R1": "The commander proposes its order as its entry of the vector. The others \
+        propose the default.";
+    PICK = "R2": "If the vector is decided, then decide the commander's entry.";
 }
 
 mutants! {

@@ -34,12 +34,16 @@ use crate::multicast::uniform::{self, UniformReliableMulticast};
 use crate::multicast::{InstanceMessage, InstancesConfig};
 
 rules! {
-    TAKE_PART = "T1": "join the current instance on holding a deliverable message, or on hearing \
-        of this instance or a later one";
-    PROPOSE = "T2": "propose 1 if the message that the instance is about has arrived, else 0";
-    TELL = "T3": "tell all what an instance decided, and go on to the next one";
-    RELAY_DECISION = "T4": "relay the first announcement of a decision to all, and adopt it";
-    DELIVER = "T5": "if 1 was decided, wait for the message that was asked about, and deliver it";
+    TAKE_PART = "T1": "If you hold a message that could be delivered, or hear of the current \
+        instance or a later one, then join the current instance.";
+    PROPOSE = "T2": "If the message that the instance is about has arrived, then propose 1. \
+        Otherwise propose 0.";
+    TELL = "T3": "If an instance has decided, then tell all its decision, and go on to the next \
+        instance.";
+    RELAY_DECISION = "T4": "If a decision is announced for the first time, then relay it to all, \
+        and adopt it.";
+    DELIVER = "T5": "If an instance has decided 1, then wait for its message, and deliver that \
+        message.";
 }
 
 mutants! {

@@ -20,11 +20,12 @@ use quorate_kernel::{
 use quorate_problems::CoordinatedAttack;
 
 rules! {
-    PROPOSE = "1": "the first general, if it is ready, proposes the attack";
-    ACKNOWLEDGE = "2": "a general that is ready acknowledges the message that came, up to the last \
-        one agreed";
-    ATTACK = "3a": "at the deadline, attack if ready and if the last expected message has arrived";
-    RETREAT = "3b": "at the deadline, retreat in all other cases";
+    PROPOSE = "1": "If the first general is ready, then it proposes the attack.";
+    ACKNOWLEDGE = "2": "If a ready general gets a message that is not the last of the agreed \
+        number, then it acknowledges the message.";
+    ATTACK = "3a": "If you are ready at the deadline, and the last expected message has arrived, \
+        then attack.";
+    RETREAT = "3b": "If rule 3a does not apply at the deadline, then retreat.";
 }
 
 mutants! {

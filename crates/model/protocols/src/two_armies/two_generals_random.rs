@@ -21,12 +21,13 @@ use quorate_kernel::{
 use quorate_problems::CoordinatedAttack;
 
 rules! {
-    DRAW = "1": "the first general draws the key, from 1 to r";
-    SEND = "2": "each round, send everything known to all: the levels, who is ready, and the key";
-    RAISE_LEVEL = "3": "once a level is known of every process, set one's level to the lowest of \
-        the others plus one";
-    ATTACK = "4a": "after r rounds, attack if all are ready and one's level has reached the key";
-    RETREAT = "4b": "after r rounds, retreat in all other cases";
+    DRAW = "1": "The first general draws the key, a random number from 1 to r.";
+    SEND = "2": "In each round, send to all what you know: the levels, who is ready, and the key.";
+    RAISE_LEVEL = "3": "If you know a level of every process, then set your level to the lowest of \
+        the others plus one.";
+    ATTACK = "4a": "If after r rounds all are ready, and your level has reached the key, then \
+        attack.";
+    RETREAT = "4b": "If rule 4a does not apply after r rounds, then retreat.";
 }
 
 mutants! {

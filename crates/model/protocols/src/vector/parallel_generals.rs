@@ -17,8 +17,9 @@ use quorate_problems::{Generals, InteractiveConsistency};
 use crate::composition::{SubprotocolView, project_inbox};
 
 rules! {
-    COMMAND = "V1": "command the instance that bears one's name, with one's value as the order";
-    COLLECT = "V2": "entry j of the vector is what instance j decides";
+    COMMAND = "V1": "Be the commander in your own instance of the generals' algorithm, with your \
+        value as the order.";
+    COLLECT = "V2": "If instance j decides an order, then make it entry j of the vector.";
 }
 
 mutants! {

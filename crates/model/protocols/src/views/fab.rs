@@ -30,7 +30,7 @@ impl PbftVariant for FastPathVariant {
             source: "Martin, Alvisi 2006; repaired: Abraham et al. 2018",
             notes: "With n = 3f+1, a decision after one phase needs the votes of all processes. \
                 The price is a view-change rule that is easy to get wrong. FaB Paxos and Zyzzyva \
-                both got it wrong, in different ways, and the errors were found ten years later. \
+                both got it wrong, in different ways, and the bugs were found ten years later. \
                 FaB Paxos can block for ever, and Zyzzyva can decide twice.",
             timing: Timing::Partial,
             faults: Faults::Byzantine,

@@ -31,18 +31,18 @@ use super::{leader, quorum};
 use crate::multicast::common::send_others;
 
 rules! {
-    PROPOSE = "1": "the leader of a view adds a block to the certified chain that ends latest, and \
-        sends the chain to all";
-    VOTE = "2": "vote once in a view: for a chain that goes on from the locked one, or whose \
-        certificate is of a later view than the lock; send the vote to the next leader";
-    LOCK = "3": "a block has a certified child: lock the chain up to it";
-    CERTIFY = "4": "a quorum voted for a chain: it is certified";
-    DECIDE = "5": "a block and its two certified successors are of three views in a row: decide \
-        the chain's value, and show the proof to all";
-    LEARN_DECISION = "told": "another process proves a decision: decide the same";
-    NEXT = "6": "no proposal in time: enter the next view, and send the highest known certified \
-        chain to all";
-    JOIN = "7": "f+1 processes are in later views: enter the first of these";
+    PROPOSE = "1": "If you lead a view, then add a block to the certified chain that ends latest, \
+        and send the chain to all.";
+    VOTE = "2": "If a chain extends the locked chain, or its certificate is of a later view than \
+        the lock, then send the next leader your vote for it. Vote once in a view.";
+    LOCK = "3": "If a block has a certified child, then lock the chain up to that block.";
+    CERTIFY = "4": "If a quorum has voted for a chain, then the chain is certified.";
+    DECIDE = "5": "If a block and its two certified successors are of three views in a row, then \
+        decide the chain's value, and show the proof to all.";
+    LEARN_DECISION = "told": "If another process proves a decision, then decide the same.";
+    NEXT = "6": "If no proposal arrives in time, then enter the next view, and send the highest \
+        certified chain that you know to all.";
+    JOIN = "7": "If f+1 processes are in later views, then enter the first of these views.";
 }
 
 mutants! {

@@ -38,20 +38,20 @@ pub(crate) use self::description::{CLASSIC_MUTANTS, claims};
 use self::safe_values::ViewChangeEvidenceRule;
 
 rules! {
-    PRE_PREPARE = "pre-prepare": "the leader of a view proposes: its own value in the first view, \
-        later one that the reports allow";
-    PREPARE = "prepare": "accept the first proposal of a view's leader, and send PREPARE for it to \
-        all";
-    COMMIT = "commit": "a quorum sent PREPARE for the accepted value: it is prepared; send COMMIT \
-        to all";
-    DECIDE = "committed": "a quorum sent COMMIT for a value: decide it";
-    ANNOUNCE = "reply": "show the proof of a decision to all, and halt";
-    LEARN_DECISION = "told": "another process proves a decision: decide the same";
-    VIEW_CHANGE = "view-change": "no decision in time: leave the view, and report to all the last \
-        prepared value";
-    JOIN = "join": "f+1 processes are in later views: enter the first of these";
-    NEW_VIEW = "new-view": "the next leader has reports of a quorum: it must propose the value \
-        that was prepared last, or any if none was";
+    PRE_PREPARE = "pre-prepare": "If you lead a view, then propose a value: your own in the first \
+        view, and later a value that the reports allow.";
+    PREPARE = "prepare": "If a proposal is the first from the view's leader, then accept it, and \
+        send PREPARE for it to all.";
+    COMMIT = "commit": "If a quorum has sent PREPARE for the accepted value, then the value is \
+        prepared. Send COMMIT for it to all.";
+    DECIDE = "committed": "If a quorum has sent COMMIT for a value, then decide that value.";
+    ANNOUNCE = "reply": "If you have decided, then show the proof to all, and halt.";
+    LEARN_DECISION = "told": "If another process proves a decision, then decide the same.";
+    VIEW_CHANGE = "view-change": "If there is no decision in time, then leave the view, and report \
+        your last prepared value to all.";
+    JOIN = "join": "If f+1 processes are in later views, then enter the first of these views.";
+    NEW_VIEW = "new-view": "If the next leader has reports from a quorum, then it must propose the \
+        value that was prepared last. If none was prepared, then any value will do.";
 }
 
 mutants! {

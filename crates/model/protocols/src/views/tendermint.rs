@@ -33,18 +33,21 @@ use crate::views::decision_delays;
 use alloc::vec::Vec;
 
 rules! {
-    PROPOSE = "14-19": "the proposer of a round proposes the last value that a quorum prevoted, or \
-        its own if it knows of none";
-    PREVOTE = "22-33": "prevote for a proposal if no other value is locked, or if a quorum \
-        prevoted it since; else for nil";
-    LOCK = "36-43": "a quorum prevoted the proposal: lock it, and precommit it";
-    NIL = "44-46": "a quorum prevoted nil, or the time for prevotes is over: precommit nil";
-    DECIDE = "49-54": "a quorum precommitted a value: decide it, and show the proof to all";
-    LEARN_DECISION = "told": "another process proves a decision: decide the same";
-    NEXT = "65-67": "a quorum precommitted, but not one value, and time is over: enter the next \
-        round, and show this to all";
-    JOIN = "55-56": "others have entered a later round: follow them, and pass it on";
-    PROPOSE_TIMEOUT = "57-60": "no proposal in time: prevote for nil";
+    PROPOSE = "14-19": "If you are the proposer of a round, then propose the last value that a \
+        quorum prevoted, or your own value if you know of none.";
+    PREVOTE = "22-33": "If no other value is locked, or a quorum has prevoted the proposal since \
+        the lock, then prevote for the proposal. Otherwise prevote for nil.";
+    LOCK = "36-43": "If a quorum has prevoted the proposal, then lock it, and precommit it.";
+    NIL = "44-46": "If a quorum has prevoted nil, or the time for prevotes is over, then precommit \
+        nil.";
+    DECIDE = "49-54": "If a quorum has precommitted a value, then decide it, and show the proof to \
+        all.";
+    LEARN_DECISION = "told": "If another process proves a decision, then decide the same.";
+    NEXT = "65-67": "If a quorum has precommitted, but not the same value, and time is over, then \
+        enter the next round, and show the precommits to all.";
+    JOIN = "55-56": "If others have entered a later round, then follow them, and pass their \
+        evidence on.";
+    PROPOSE_TIMEOUT = "57-60": "If no proposal arrives in time, then prevote for nil.";
 }
 
 mutants! {

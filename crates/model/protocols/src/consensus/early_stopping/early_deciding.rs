@@ -47,7 +47,8 @@ pub(crate) fn describe() -> Description {
 }
 
 fn rules() -> Vec<Rule> {
-    let at_once = "decide the estimate at once, tell all in the next round, and halt";
+    let at_once =
+        "If your estimate is final, then decide it at once, tell all in the next round, and halt.";
     let text = |rule: &Rule| if rule.id == "4" { at_once } else { rule.text };
     UNIFORM_RULES.iter().map(|rule| Rule { id: rule.id, text: text(rule) }).collect()
 }

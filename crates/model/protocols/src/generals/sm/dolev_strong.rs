@@ -40,8 +40,8 @@ pub(crate) fn describe() -> Description {
 }
 
 fn rules() -> Vec<Rule> {
-    let two = "in round k accept an order with k signatures, the commander's first; \
-        V += order unless V has two";
+    let two = "If an order arrives in round k with k signatures, the commander's first, then \
+        accept it, unless two orders are accepted already.";
     let text = |rule: &Rule| if rule.id == "2" { two } else { rule.text };
     SM_RULES.iter().map(|rule| Rule { id: rule.id, text: text(rule) }).collect()
 }

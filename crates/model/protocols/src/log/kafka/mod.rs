@@ -32,16 +32,17 @@ mod data;
 pub use data::{Config, Durable, LeaderEpoch, Message, Record, Timer};
 
 rules! {
-    APPEND = "1": "the leader adds a command to its log";
-    FETCH = "2": "a follower fetches the entries after its log, which tells the leader where that \
-        log ends";
-    COMMIT = "3": "all in-sync replicas have a command: the leader raises the high watermark, up \
-        to which all entries are committed";
-    FOLLOWER_COMMIT = "4": "a follower adopts the high watermark, up to the end of its log";
-    TRUNCATE = "5": "a replica that restarts or gets a new leader asks where the epoch of its last \
-        entry ended, and cuts its log there";
-    ELECT = "6": "the leader has timed out: the controller appoints another in-sync replica, and \
-        starts a new epoch";
+    APPEND = "1": "If the leader gets a command, then it adds the command to its log.";
+    FETCH = "2": "A follower fetches the entries that follow its log, which tells the leader where \
+        that log ends.";
+    COMMIT = "3": "If all in-sync replicas have a command, then the leader raises the high \
+        watermark, up to which all entries are committed.";
+    FOLLOWER_COMMIT = "4": "If a follower learns a new high watermark, then it adopts the \
+        watermark, up to the end of its log.";
+    TRUNCATE = "5": "If a replica restarts or gets a new leader, then it asks where the epoch of \
+        its last entry ended, and truncates its log there.";
+    ELECT = "6": "If the leader has timed out, then the controller appoints another in-sync \
+        replica, and starts a new epoch.";
 }
 
 mutants! {

@@ -31,24 +31,24 @@ mod data;
 pub use data::{Command, Config, Durable, Message, Record, SlotContent, Timer, Vote};
 
 rules! {
-    PREPARE = "1a": "no leader was heard for a while: choose a ballot larger than all seen, store \
-        it, and ask all to promise it";
-    PROMISE = "1b": "promise to reject smaller ballots, store that, and report what was accepted \
-        in each slot";
-    ADOPT = "2": "a majority has promised: lead; propose for each slot what was accepted in the \
-        largest ballot, and a no-op where nothing was";
-    ACCEPT = "2a": "the leader proposes a command for the next slot";
-    ACCEPTED = "2b": "accept an entry, and store it, unless a larger ballot was promised";
-    CHOSEN = "learn": "a majority has accepted the entry of a slot: it is chosen";
-    FOLLOWER_COMMIT = "commit": "what was accepted in the leader's ballot is chosen, up to the \
-        slot that the leader names";
-    HEARTBEAT = "beat": "the leader sends heartbeats, and retransmits proposals that are not yet \
-        chosen";
-    CATCH_UP = "ask": "chosen entries are missing here: ask the leader for them";
-    SEND_CHOSEN = "teach": "send the chosen entries to a process that asks";
-    FORWARD = "forward": "send the leader a command that is not chosen";
-    LEARNER_ONLY = "damage": "the disk was damaged: promise and accept nothing any more, and only \
-        learn";
+    PREPARE = "1a": "If no leader was heard for a while, then choose a ballot above all that you \
+        have seen, store it, and ask all to promise it.";
+    PROMISE = "1b": "If no larger ballot was promised, then store a promise to reject smaller \
+        ballots, and report what you accepted in each slot.";
+    ADOPT = "2": "If a majority has promised, then lead. For each slot, propose the entry that was \
+        accepted in the largest ballot, or a no-op if there is none.";
+    ACCEPT = "2a": "If the leader gets a command, then it proposes the command for the next slot.";
+    ACCEPTED = "2b": "If no larger ballot was promised, then accept the entry and store it.";
+    CHOSEN = "learn": "If a majority has accepted the entry of a slot, then that entry is chosen.";
+    FOLLOWER_COMMIT = "commit": "If the leader names a slot as chosen, then the entries that you \
+        accepted in its ballot are chosen up to that slot.";
+    HEARTBEAT = "beat": "The leader sends heartbeats, and retransmits the proposals that are not \
+        chosen yet.";
+    CATCH_UP = "ask": "If you lack entries that are chosen, then ask the leader for them.";
+    SEND_CHOSEN = "teach": "If a process asks for chosen entries, then send them.";
+    FORWARD = "forward": "If a command of yours is not chosen yet, then send it to the leader.";
+    LEARNER_ONLY = "damage": "If your disk was damaged, then never promise or accept again, and \
+        only learn.";
 }
 
 mutants! {

@@ -58,7 +58,7 @@ const PARAMETERS: &[Parameter] = &[UNSAFE, READS, RECORDS, TRANSFER, CHANGE];
 const NOTES: &str = "This is the Raft of the paper with its later extensions: PreVote, \
     CheckQuorum, and voters that ignore candidates while they hear a leader. In addition, a vote \
     carries the entries that the candidate lacks, so a candidate whose log is behind can be \
-    elected (decision 0015).\n\n\
+    elected.\n\n\
     A leader commits only entries of its own term by counting replicas: an earlier entry can still \
     be overwritten even if a majority has stored it. A reply counts only for the term, membership \
     and round of its request. Terms, votes and entries are stored before any message that depends \
@@ -70,7 +70,7 @@ const NOTES: &str = "This is the Raft of the paper with its later extensions: Pr
     the leader's heartbeat intervals, and a voter waits for patience intervals of its own. So \
     clock rates may differ by less than a factor of patience / 2.\n\n\
     A configuration takes effect as soon as it is in a server's log. During a change, a quorum \
-    needs a majority of both the old and the new voters (decision 0017). A new voter first \
+    needs a majority of both the old and the new voters. A new voter first \
     receives the log, and a removed member rejoins with an empty one. Every change gets a result: \
     it is done, or refused with a reason.\n\n\
     Members and quorums: --set members=N starts with the first N processes as members. changes=N \

@@ -73,92 +73,99 @@ pub use reads::ClientReadState;
 pub use variants::{PlainRaft, RaftVariant, RaftWithoutPreVote, SingleServerChangeRaft};
 
 rules! {
-    TERM = "5.1 term": "a message has a later term: store that term, become a follower, and clear \
-        the vote";
-    STALE = "5.1 stale": "a request has an earlier term: reject it, and return the current term";
-    TIMEOUT = "5.2 timeout": "no message from a leader within a random election timeout: start an \
-        election";
-    CAMPAIGN = "5.2 stand": "start an election: increment the term, vote for oneself, store both, \
-        and send RequestVote to all members";
-    VOTE = "5.2 vote": "vote for at most one candidate in a term, and store the vote before \
-        answering";
-    LOG_UP_TO_DATE = "5.4.1 log": "refuse the vote if the candidate's log is less up to date: its \
-        last term is earlier, or the last terms are equal and it is shorter";
-    BECOME_LEADER = "5.2 lead": "with votes from a quorum, become leader: append an empty entry of \
-        the new term, and send it to all";
-    APPEND = "5.3 append": "the leader appends commands to its log, stores them, and sends them to \
-        all followers";
-    STORE = "5.3 store": "the entry before the new ones matches: append them, delete entries only \
-        from the first that differs, store, and answer";
-    REJECT_APPEND = "5.3 refuse": "the entry before the new ones does not match: reject, and \
-        return the first index of the term found there";
-    LOWER_NEXT_INDEX = "5.3 back": "AppendEntries was rejected: the leader lowers nextIndex to \
-        where the logs may agree, but never below matchIndex";
-    MATCH = "5.3 match": "AppendEntries was accepted in this term and membership: the leader \
-        raises matchIndex";
-    COMMIT = "5.4.2 commit": "the leader commits an entry of its own term once a quorum has stored \
-        it, and with it all entries before";
-    FOLLOWER_COMMIT = "5.3 heard": "a follower commits what the leader has committed, up to the \
-        last entry of the message";
-    APPLY = "5.3 apply": "apply committed entries in the order of the log; skip a command that was \
-        applied before, or whose predecessor was not applied";
-    HEARTBEAT = "5.2 beat": "the leader sends heartbeats, which carry its commit index";
-    RETRANSMIT = "5.3 repeat": "the leader sends again what a follower has not answered for a \
-        while";
-    COMPACT = "7 compact": "after enough entries, store a snapshot and delete the log that it \
-        covers, in one write";
-    SEND_SNAPSHOT = "7 send": "a follower needs entries that were deleted: the leader sends \
-        InstallSnapshot";
-    INSTALL = "7 install": "install a snapshot that is ahead of the commit index; keep the log \
-        after it only if it continues the snapshot";
-    FORWARD = "8 forward": "forward client commands to the leader";
-    RETRY = "8 retry": "a client request has no answer after a while: send it again";
-    QUIESCE = "rest": "all followers have applied everything: the leader says so and stops its \
-        heartbeats; a follower that hears this expects none";
-    READ = "T6.4 read": "a read arrives: the leader notes its commit index once an entry of its \
-        term is committed, and starts a round of heartbeats";
-    CONFIRM = "T6.4 confirm": "a quorum has answered a round that began after the read arrived, so \
-        the leader still leads: return the noted index";
-    ANSWER = "T6.4 answer": "everything up to the returned index is applied: answer the read";
-    TRANSFER = "T3.10 call": "leadership transfer: the leader takes no more commands, brings the \
-        target's log up to date, and sends TimeoutNow; it gives up after the shortest election \
-        timeout";
-    TIMEOUT_NOW = "T3.10 called": "TimeoutNow comes from the leader of this term: start an \
-        election at once, without PreVote";
-    LATEST_CONFIG = "6 force": "use the latest configuration in the log, committed or not; if it \
-        is deleted, use the one before it";
-    REQUEST_CHANGE = "6 wish": "ask the leader to change the members, until it confirms or refuses";
-    CATCH_UP = "T4.2.1 catch up": "before a new process may vote, the leader sends it the log in \
-        rounds. It may vote once a round after the first takes less than the shortest election \
-        timeout; after ten times that the change is refused";
-    JOINT = "6 joint": "an entry of this term and the previous change are committed: append the \
-        joint configuration; from then on a majority of the old and a majority of the new members \
-        are needed";
-    NEW_CONFIG = "6 new": "the joint configuration is committed: append the new configuration";
-    SINGLE_CHANGE = "T4.1 one": "an entry of this term and the previous change are committed: \
-        append the new configuration, if it adds or removes one voter at most";
-    STEP_DOWN = "6 step down": "the leader is no voter of the committed configuration: become a \
-        follower";
-    FIND_LEADER = "6 look": "a process that may not start an election hears no leader: ask all \
-        members who leads; the leader answers";
-    REJOIN = "6 anew": "the first message of a new membership: start with an empty log, and do not \
-        vote until the log reaches what was committed then";
-    CHECK_QUORUM = "T6.2 quorum": "no quorum has answered for the shortest election timeout: the \
-        leader becomes a follower";
-    LEASE = "T6.4.1 lease": "a quorum that follows this leader answered a recent heartbeat: serve \
-        the read at once, unless leadership is being transferred or the leader was silent since";
-    IGNORE_VOTE_REQUEST = "T4.2.3 stick": "a leader was heard a short while ago: ignore \
-        RequestVote and its term";
-    OFFER_LOG = "offer": "vote for a candidate whose log is behind, and send it the entries that \
-        it lacks, but not if the voter's log has entries of that term";
-    ADOPT = "adopt": "before leading, take over the most up-to-date log of those who voted";
-    ASK_NEW_MEMBERS = "named": "a vote names members that were not asked, or a process with a more \
-        up-to-date log asks for a vote: ask them for their votes too";
-    PRE_VOTE = "T9.6 ask": "PreVote: before an election, ask who would vote";
-    GRANT_PRE_VOTE = "T9.6 would": "answer PreVote with yes if no leader was heard for the \
-        shortest election timeout and the vote would be granted";
-    REJECT_REMOVED = "shun": "refuse votes to a process that was removed and does not know it. \
-        Tell it; it starts no election until it hears from a leader";
+    TERM = "5.1 term": "If a message has a later term, then store that term, become a follower, \
+        and clear votedFor.";
+    STALE = "5.1 stale": "If a request has an earlier term, then reject it, and return the current \
+        term.";
+    TIMEOUT = "5.2 timeout": "If no leader is heard within a random election timeout, then start \
+        an election.";
+    CAMPAIGN = "5.2 stand": "To start an election, increment the term, vote for yourself, store \
+        both, and send RequestVote to all members.";
+    VOTE = "5.2 vote": "If you have voted for no other candidate in this term, then you may grant \
+        the vote. Store votedFor before you answer.";
+    LOG_UP_TO_DATE = "5.4.1 log": "If the candidate's log is less up to date than yours, then \
+        refuse the vote. A log is less up to date if its last term is earlier, or if that term is \
+        the same and the log is shorter.";
+    BECOME_LEADER = "5.2 lead": "If a quorum has voted for you, then become leader, append an \
+        empty entry of the new term, and send it to all.";
+    APPEND = "5.3 append": "If the leader gets commands, then it appends them to its log, stores \
+        them, and sends them to all followers.";
+    STORE = "5.3 store": "If the entry before the new ones matches, then store the new entries and \
+        answer. Delete entries only from the first that differs.";
+    REJECT_APPEND = "5.3 refuse": "If the entry before the new ones does not match, then reject \
+        them, and return the first index of the term that you have there.";
+    LOWER_NEXT_INDEX = "5.3 back": "If AppendEntries is rejected, then the leader lowers nextIndex \
+        to where the logs may agree, but never below matchIndex.";
+    MATCH = "5.3 match": "If AppendEntries is accepted in this term and membership, then the \
+        leader raises matchIndex.";
+    COMMIT = "5.4.2 commit": "If a quorum has stored an entry of the leader's own term, then the \
+        leader commits that entry and all entries before it.";
+    FOLLOWER_COMMIT = "5.3 heard": "If the leader has committed more than you, then commit as \
+        much, but only up to the last entry of its message.";
+    APPLY = "5.3 apply": "Apply committed entries in the order of the log. If a command was \
+        applied before, or its predecessor was not, then skip it.";
+    HEARTBEAT = "5.2 beat": "The leader sends heartbeats, which carry its commit index.";
+    RETRANSMIT = "5.3 repeat": "If a follower has not answered for a while, then the leader \
+        retransmits its entries.";
+    COMPACT = "7 compact": "If the log has enough entries, then store a snapshot and delete the \
+        entries that it covers, in one write.";
+    SEND_SNAPSHOT = "7 send": "If a follower needs entries that were deleted, then the leader \
+        sends InstallSnapshot.";
+    INSTALL = "7 install": "If a snapshot is ahead of the commit index, then install it. Keep the \
+        rest of the log only if it continues the snapshot.";
+    FORWARD = "8 forward": "If you get a client's command and do not lead, then forward the \
+        command to the leader.";
+    RETRY = "8 retry": "If a client's request has no answer after a while, then send it again.";
+    QUIESCE = "rest": "If all followers have applied everything, then the leader says so and stops \
+        its heartbeats. A follower that hears this expects no heartbeats.";
+    READ = "T6.4 read": "If a read arrives, then the leader waits until an entry of its term is \
+        committed, notes its commit index, and starts a round of heartbeats.";
+    CONFIRM = "T6.4 confirm": "If a quorum has answered a round that began after the read arrived, \
+        then the leader still leads, and returns the noted index.";
+    ANSWER = "T6.4 answer": "If all entries up to the returned index are applied, then answer the \
+        read.";
+    TRANSFER = "T3.10 call": "To transfer leadership, the leader takes no more commands, brings \
+        the target's log up to date, and sends TimeoutNow. It gives up after the shortest election \
+        timeout.";
+    TIMEOUT_NOW = "T3.10 called": "If the leader of this term sends TimeoutNow, then start an \
+        election at once, without PreVote.";
+    LATEST_CONFIG = "6 force": "Use the latest configuration in the log, even if it is not \
+        committed. If it is deleted, then use the configuration before it.";
+    REQUEST_CHANGE = "6 wish": "If you are asked to change the members, then ask the leader until \
+        it confirms or refuses the change.";
+    CATCH_UP = "T4.2.1 catch up": "The leader sends a new process the log in rounds. If a round \
+        after the first takes less than the shortest election timeout, then the process may vote. \
+        After ten such timeouts, the change is refused.";
+    JOINT = "6 joint": "If an entry of this term and the previous change are committed, then \
+        append the joint configuration. From then on, a quorum needs a majority of the old members \
+        and a majority of the new members.";
+    NEW_CONFIG = "6 new": "If the joint configuration is committed, then append the new \
+        configuration.";
+    SINGLE_CHANGE = "T4.1 one": "If an entry of this term and the previous change are committed, \
+        and the change adds or removes at most one voter, then append the new configuration.";
+    STEP_DOWN = "6 step down": "If the leader is not a voter in the committed configuration, then \
+        it becomes a follower.";
+    FIND_LEADER = "6 look": "If you hear no leader and may not start an election, then ask all \
+        members who leads. The leader answers.";
+    REJOIN = "6 anew": "If a message is the first of a new membership, then start with an empty \
+        log. Do not vote until your log has the entries that were committed at that time.";
+    CHECK_QUORUM = "T6.2 quorum": "If no quorum has answered for the shortest election timeout, \
+        then the leader becomes a follower.";
+    LEASE = "T6.4.1 lease": "If a quorum of followers answered a recent heartbeat, then serve the \
+        read at once, unless leadership is being transferred or the leader has been silent since.";
+    IGNORE_VOTE_REQUEST = "T4.2.3 stick": "If a leader was heard a short while ago, then ignore \
+        RequestVote and its term.";
+    OFFER_LOG = "offer": "If a candidate's log is behind, then vote for it and send it the entries \
+        that it lacks, unless your log has entries of the candidate's term.";
+    ADOPT = "adopt": "If you have won an election, then take over the most up-to-date log among \
+        your voters before you lead.";
+    ASK_NEW_MEMBERS = "named": "If a vote names members that you have not asked, or a process with \
+        a more up-to-date log asks for your vote, then ask those processes for their votes too.";
+    PRE_VOTE = "T9.6 ask": "Before an election, send PreVote to ask who would vote for you.";
+    GRANT_PRE_VOTE = "T9.6 would": "If no leader was heard for the shortest election timeout, and \
+        you would grant the vote, then answer PreVote with yes.";
+    REJECT_REMOVED = "shun": "If a removed process asks for a vote, then refuse, and tell it that \
+        it was removed. It starts no election until it hears from a leader.";
 }
 
 mutants! {

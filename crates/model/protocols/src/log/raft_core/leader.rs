@@ -64,6 +64,7 @@ impl MinimalRaft {
         let confirmed = lead.match_index.entry(from).or_default();
         if *confirmed < through {
             *confirmed = through;
+            self.draw(cx);
             self.advance_commit(cx);
         }
     }

@@ -37,43 +37,47 @@ mod leader;
 pub use data::{Config, Durable, EntryPayload, LogEntry, LogId, Message, Record, Timer};
 
 rules! {
-    TERM = "5.1": "a message has a later term: store that term, and become a follower; one of an \
-        earlier term is ignored";
-    CAMPAIGN = "5.2 stand": "no leader was heard for a while: begin a new term, vote for oneself, \
-        store both, and ask the others for their votes";
-    VOTE = "5.2 vote": "vote once in a term, for a log that is at least as up to date as the \
-        voter's (5.4.1), or as its committed prefix if the voter was removed; store the vote \
-        before answering";
-    BECOME_LEADER = "5.2 lead": "with votes from a quorum, become leader";
-    APPEND = "5.3 append": "the leader adds a command to its log, and sends it to the others";
-    STORE = "5.3 store": "the entry before the new ones matches: delete entries only from the \
-        first that differs, store the new ones, and acknowledge the last index";
-    REJECT_APPEND = "5.3 refuse": "the entry before the new ones does not match: store nothing, \
-        and return the highest index at which the logs may match";
-    RESEND_FROM_HINT = "5.3 back": "a follower has refused: send it what follows the index that it \
-        named";
-    COMMIT = "5.4.2 commit": "a quorum has stored an entry of the leader's own term: it is \
-        committed, with all before it";
-    FOLLOWER_COMMIT = "5.3 heard": "a follower commits what the leader has committed, up to the \
-        last entry of the message";
-    HEARTBEAT = "5.2 beat": "the leader retransmits unacknowledged entries; if something waits for \
-        an entry of its own term, it appends a no-op (8)";
-    FORWARD = "8 forward": "a follower that hears the leader forwards a command that is not in the \
-        log";
-    READ = "T6.4 read": "a read arrives at the leader: ask all whether it still leads";
-    ANSWER = "T6.4 answer": "a quorum has answered, and all entries of earlier terms are \
-        committed: answer the read";
-    CHANGE = "T4.1 change": "the members change by an entry of the log, one at a time; the leader \
-        begins once the last change and an entry of its own term are committed";
-    LATEST_CONFIG = "6 members": "the latest configuration in the log applies, committed or not; a \
-        process that it excludes may campaign until it is committed (T4.2.2)";
+    TERM = "5.1": "If a message has a later term, then store that term, clear votedFor, and become \
+        a follower. If it has an earlier term, then ignore it.";
+    CAMPAIGN = "5.2 stand": "If your election timer runs out, then begin a new term, vote for \
+        yourself, store both, reset the timer, and ask for votes.";
+    VOTE = "5.2 vote": "If votedFor is empty or this candidate, and its log is at least as up to \
+        date as yours (5.4.1), then store votedFor, reset your election timer, and vote.";
+    BECOME_LEADER = "5.2 lead": "If a majority has voted for you, then become leader, with \
+        matchIndex 0 for each follower.";
+    APPEND = "5.3 append": "If the leader gets a command, then it adds the command to its log, and \
+        sends it to the others.";
+    STORE = "5.3 store": "If the leader sends entries, then reset your election timer. If the \
+        entry before them matches, then store and acknowledge them. Delete only from the first \
+        entry that differs.";
+    REJECT_APPEND = "5.3 refuse": "If the entry before the new ones does not match, then store \
+        nothing, and return the highest index at which the logs may match.";
+    RESEND_FROM_HINT = "5.3 back": "If a follower rejects entries, then the leader sends it all \
+        entries after the index that it returned. Figure 2 lowers nextIndex for this.";
+    COMMIT = "5.4.2 commit": "If matchIndex shows that a majority has stored an entry of the \
+        leader's own term, then commit that entry and all before it.";
+    FOLLOWER_COMMIT = "5.3 heard": "If the leader has committed more than you, then commit as \
+        much, but only up to the last entry of its message.";
+    HEARTBEAT = "5.2 beat": "In each heartbeat, the leader sends the entries after matchIndex. If \
+        something waits for an entry of its own term, then it appends a no-op (8).";
+    FORWARD = "8 forward": "If you hear the leader and a command of yours is not in the log, then \
+        forward the command.";
+    READ = "T6.4 read": "If a read arrives at the leader, then the leader asks all whether it \
+        still leads.";
+    ANSWER = "T6.4 answer": "If a majority has confirmed the leader, and all entries of earlier \
+        terms are committed, then answer the read.";
+    CHANGE = "T4.1 change": "If the last change of members and an entry of the leader's own term \
+        are committed, then the leader may append the next change.";
+    LATEST_CONFIG = "6 members": "The latest configuration in the log applies, committed or not. \
+        If it removes you, then you may campaign until it is committed (T4.2.2). After that, with \
+        quorums=each, compare only your committed entries when you vote.";
 }
 
 mutants! {
     FORGETS_VOTE = "forgets-vote" breaks VOTE: "forgets its vote when it restarts",
         "raft.tla, a counterexample that was offered in 2016";
     COUNTS_TWICE = "counts-twice" breaks BECOME_LEADER: "counts a vote as often as it arrives",
-        "Coyote, the sample with a known error";
+        "Coyote, the sample with a known bug";
     ANY_TERM = "any-term" breaks COMMIT: "commits entries of earlier terms by counting copies",
         "Ongaro, Ousterhout 2014, figure 8; CCF, in Howard and others 2025";
     READS_BEFORE_TERM = "reads-before-term" breaks ANSWER: "answers reads before the entries of \
@@ -89,8 +93,8 @@ mutants! {
         own log excludes it, committed or not", "Hoch 2014, raft-dev";
     RETIRES = "retires-early" breaks LATEST_CONFIG: "answers nobody once its own log leaves it \
         out, committed or not", "CCF, in Howard and others 2025";
-    REFUSES_WHEN_REMOVED = "refuses-when-removed" breaks VOTE: "refuses its vote to a shorter log \
-        even after its own removal, although its extra entries are not needed and its vote is",
+    REFUSES_WHEN_REMOVED = "refuses-when-removed" breaks VOTE: "still refuses to vote for a \
+        shorter log after it has been removed",
         "CCF issue 2456";
     UNION = "union" breaks LATEST_CONFIG: "needs one majority of all members of the configurations \
         that count, and not one of each", "CCF, in Howard and others 2025";
@@ -218,7 +222,7 @@ fn has_leader_completeness(all: &[Snapshot<MinimalRaft>], members: &ProcessSet) 
 }
 
 impl MinimalRaft {
-    /// Draws the role and the log.
+    /// Draws the role, the log, and the variables that figure 2 calls votedFor and matchIndex.
     fn draw(&self, cx: &Cx<'_>) {
         cx.draw("role", || match self.role {
             Role::Follower => Figure::Role("follower"),
@@ -229,6 +233,14 @@ impl MinimalRaft {
         cx.draw("log", || Figure::Log {
             entries: cx.stable().log.iter().map(entry).collect(),
             committed: self.commit as usize,
+        });
+        cx.draw("(votedFor)", || {
+            Figure::Text(cx.stable().vote.map_or("nobody".into(), |voted| format!("{voted}")))
+        });
+        cx.draw("(matchIndex)", || {
+            let Role::Leader(leader) = &self.role else { return Figure::None };
+            let of = |other| format!("{other}: {}", leader.match_index.get(&other).unwrap_or(&0));
+            Figure::Text(Vec::from_iter(cx.group.others(cx.me).map(of)).join(", "))
         });
     }
 
@@ -303,6 +315,7 @@ impl MinimalRaft {
         cx.cite(VOTE);
         if vote.is_none() {
             cx.persist(Record::Term(self.term, Some(from)));
+            self.draw(cx);
         }
         self.reset_election_timer(cx);
         cx.send(from, Message::Vote(self.term));
@@ -532,8 +545,16 @@ impl Protocol for MinimalRaft {
             title: "the rules of Raft that its safety rests on, small enough to search every run",
             source: "Ongaro, Ousterhout 2014, figure 2; Ongaro 2014 (thesis), 4 and 6.4",
             notes: "A run starts with p0 as the leader of term 1. A process that does not lead \
-                ignores reads and membership changes. Most mutants are published errors: `quorate \
+                ignores reads and membership changes. Most mutants are published bugs: `quorate \
                 errata` describes them.\n\n\
+                In the words of figure 2, term is currentTerm, vote is votedFor, and commit is \
+                commitIndex. The leader keeps matchIndex, but needs no nextIndex, because it sends \
+                each new entry once, and then all entries after matchIndex in each heartbeat. \
+                `quorate explain nextIndex` has the rules of the paper.\n\n\
+                A process resets its election timer if it starts an election, grants a vote, or \
+                gets entries or a heartbeat from the leader of its term. A later term alone, or a \
+                refused vote, does not reset the timer. A leader has no election timer, and starts \
+                one when it steps down.\n\n\
                 --set members=N makes the first N processes the members. change= requests \
                 membership changes, as in raft. each=TIMES sets how often each process proposes \
                 its value.",

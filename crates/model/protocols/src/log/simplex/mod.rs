@@ -49,23 +49,26 @@ pub use self::data::{
 pub use self::stable::{Durable, Record};
 
 rules! {
-    ENTER = "1": "a certificate of any kind for my view or a later one takes me to the view \
-        after it";
-    PROPOSE = "2": "the leader, once it has work, extends the latest notarized block that only \
-        skipped views follow, with the waiting batches that this chain lacks";
-    VOTE = "3": "vote to notarize the first proposal of my view, if its parent is notarized and \
-        each view between is skipped";
-    NOTARIZED = "4": "a quorum voted to notarize a block: vote to finalize it, unless I voted to \
-        skip its view";
-    TIME_OUT = "5": "work has waited too long in my view, or f+1 voters or the leader ask to skip \
-        it: vote to skip it, unless I voted to finalize its block";
-    FINAL = "6": "a quorum voted to finalize a block: apply it and its ancestors, and each batch \
-        only if it is the next of its origin";
-    PASS_ON = "7": "send a new certificate to all";
-    REPEAT = "8": "at intervals, send again my waiting batches, the last certificate that made a \
-        block final, and my votes and certificates from the latest notarized block on";
-    FETCH = "9": "ask the voters for a final block that I lack, and check its hash";
-    INSTALL = "10": "f+1 voters offer the same snapshot in place of dropped blocks: install it";
+    ENTER = "1": "If a quorum has voted alike in your view or a later one, then enter the view \
+        after that one.";
+    PROPOSE = "2": "If you lead the view and have commands, then propose a block with them. Its \
+        parent is the latest notarized block that only skipped views follow.";
+    VOTE = "3": "If the first proposal of your view has a notarized parent, and each view between \
+        them is skipped, then vote to notarize it.";
+    NOTARIZED = "4": "If a quorum has voted to notarize a block, and you have not voted to skip \
+        its view, then vote to finalize the block.";
+    TIME_OUT = "5": "If your view times out, or the leader or f+1 voters ask to skip it, then vote \
+        to skip it, unless you have voted to finalize its block.";
+    FINAL = "6": "If a quorum has voted to finalize a block, then apply that block and its \
+        ancestors. Apply each client's commands once, and in their order.";
+    PASS_ON = "7": "If you get a new certificate, which is a quorum of equal votes, then send it \
+        to all.";
+    REPEAT = "8": "At intervals, retransmit your waiting commands, the certificate of the last \
+        final block, and your votes and certificates since the latest notarized block.";
+    FETCH = "9": "If a block is final and you lack it, then ask the voters for the block, and \
+        check its hash.";
+    INSTALL = "10": "If f+1 voters offer the same snapshot in place of dropped blocks, then \
+        install it.";
 }
 
 mutants! {

@@ -48,30 +48,38 @@ mod view_change;
 pub use data::{Durable, Message, Record, Timer, ViewChangeReport};
 
 rules! {
-    REQUEST = "4.1.1": "a client sends its command to the primary, and again until the log has it";
-    PREPARE = "4.1.3": "the primary adds a command to its log, and sends it to the backups";
-    STORE = "4.1.4": "a backup that has all earlier entries adds the new one, and says so";
-    COMMIT = "4.1.5": "a majority, the primary included, has an entry: it is committed, with all \
-        before it";
-    HEARTBEAT = "4.1.6": "the primary resends the last entry if it is not committed; otherwise it \
-        sends its commit number";
-    BACKUP_COMMIT = "4.1.7": "a backup commits what the primary has committed";
-    START_VIEW_CHANGE = "4.2.1": "the primary was not heard for a while, or another replica \
-        changes to a later view: store the number of the new view, give up the earlier ones, and \
-        tell all";
-    DO_VIEW_CHANGE = "4.2.2": "a majority changes to the view: send its primary the log, and the \
-        last view in which the replica was normal";
-    START_VIEW = "4.2.3": "a majority has reported: take the log of the latest normal view, the \
-        longest of these, and begin the view with it";
-    FOLLOW = "4.2.5": "the view begins: take over its log";
-    RECOVER = "4.3.1": "after a restart: ask all for their state, and take part in nothing else";
-    ANSWER = "4.3.2": "a normal replica says in which view it is; its primary sends the log too";
-    RECOVERED = "4.3.3": "a majority has answered, with the primary of the latest view among them: \
-        take its log; go on in that view, or change to a later one that was stored";
-    GET_STATE = "5.2 ask": "entries are missing, or there is a later view: ask for all entries \
-        after the last one that is known to match";
-    NEW_STATE = "5.2 answer": "a normal replica of that view sends what is missing";
-    INSTALL_STATE = "5.2 take": "what was missing is here: put it into the log, and enter the view";
+    REQUEST = "4.1.1": "A client sends its command to the primary, and retransmits it until the \
+        log has the command.";
+    PREPARE = "4.1.3": "If the primary gets a command, then it adds the command to its log, and \
+        sends it to the backups.";
+    STORE = "4.1.4": "If a backup has all earlier entries, then it adds the new entry and \
+        acknowledges it.";
+    COMMIT = "4.1.5": "If a majority has an entry, counting the primary, then that entry and all \
+        before it are committed.";
+    HEARTBEAT = "4.1.6": "If the last entry is not committed, then the primary retransmits it. \
+        Otherwise the primary sends its commit number.";
+    BACKUP_COMMIT = "4.1.7": "If the primary has committed an entry, then a backup commits it too.";
+    START_VIEW_CHANGE = "4.2.1": "If the primary was not heard for a while, or another replica \
+        changes to a later view, then store the number of the new view, give up earlier views, and \
+        tell all.";
+    DO_VIEW_CHANGE = "4.2.2": "If a majority changes to the view, then send its primary your log, \
+        and the last view in which you were normal.";
+    START_VIEW = "4.2.3": "If a majority has reported, then take the longest log of the latest \
+        normal view, and begin the new view with that log.";
+    FOLLOW = "4.2.5": "If a new view begins, then take over its log.";
+    RECOVER = "4.3.1": "If you have restarted, then ask all for their state, and take part in \
+        nothing else.";
+    ANSWER = "4.3.2": "If a recovering replica asks, then a normal replica answers with its view. \
+        The primary of that view sends its log too.";
+    RECOVERED = "4.3.3": "If a majority has answered, including the primary of the latest view, \
+        then take that primary's log. Go on in that view, or change to a later view that you had \
+        stored.";
+    GET_STATE = "5.2 ask": "If you lack entries, or there is a later view, then ask for all \
+        entries after the last one that is known to match.";
+    NEW_STATE = "5.2 answer": "If a replica asks for entries, then a normal replica of that view \
+        sends them.";
+    INSTALL_STATE = "5.2 take": "If the missing entries arrive, then put them into the log, and \
+        enter the view.";
 }
 
 mutants! {

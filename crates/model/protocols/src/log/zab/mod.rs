@@ -34,20 +34,25 @@ mod data;
 pub use data::{CommandEntry, Durable, Message, Record, Timer};
 
 rules! {
-    NEW_EPOCH = "l.1.1": "the leader was not heard for a while: suggest the next epoch";
-    PROMISE = "f.1.2": "promise to take part in no epoch before the suggested one, and send the \
-        log with its epoch";
-    CHOOSE = "l.1.2": "a majority has promised: the epoch begins with the log of the latest epoch, \
-        the longest of these";
-    NEW_LEADER = "l.2.1": "send the epoch's log to all that do not have it";
-    ADOPT_HISTORY = "f.2.1": "take over the log and the number of its epoch in one step, and \
-        confirm it";
-    PROPOSE = "l.3.1": "the leader adds a command to its log, and sends it to all";
-    STORE = "f.3.2": "a follower that has all earlier commands of the epoch stores the next one, \
-        and confirms it";
-    COMMIT = "l.3.2": "a majority has a command: it is committed, with all before it";
-    FOLLOWER_COMMIT = "f.3.3": "a follower commits what the leader has committed";
-    REQUEST = "request": "a follower sends its client's commands to the leader";
+    NEW_EPOCH = "l.1.1": "If the leader was not heard for a while, then suggest the next epoch.";
+    PROMISE = "f.1.2": "If a later epoch is suggested, then promise to take part in no earlier \
+        epoch, and send your log with its epoch.";
+    CHOOSE = "l.1.2": "If a majority has promised, then begin the new epoch with the longest log \
+        of the latest epoch.";
+    NEW_LEADER = "l.2.1": "If a follower lacks the log with which the epoch begins, then the \
+        leader sends it that log.";
+    ADOPT_HISTORY = "f.2.1": "If the log of the new epoch arrives, then take over the log and the \
+        epoch's number in one step, and acknowledge them.";
+    PROPOSE = "l.3.1": "If the leader gets a command, then it adds the command to its log, and \
+        sends it to all.";
+    STORE = "f.3.2": "If a follower has all earlier commands of the epoch, then it stores the next \
+        command and acknowledges it.";
+    COMMIT = "l.3.2": "If a majority has a command, then that command and all before it are \
+        committed.";
+    FOLLOWER_COMMIT = "f.3.3": "If the leader has committed a command, then a follower commits it \
+        too.";
+    REQUEST = "request": "If a follower gets a client's command, then it sends the command to the \
+        leader.";
 }
 
 mutants! {
