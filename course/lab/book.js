@@ -10,6 +10,7 @@ import { file, lastFrame, taughtUpTo } from "./src/picture.js";
 export const folder = new URL("../../docs/course/", import.meta.url);
 
 const code = (...lines) => ["```text", ...lines, "```"].join("\n");
+const command = (question) => `quorate ${question.method ?? "check"} ${call({ read: [question] }).answer}`;
 const table = ([head, ...rows]) =>
   [head, head.map(() => "-"), ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n");
 const markdown = (...parts) => `${parts.flat(2).filter(Boolean).join("\n\n")}\n`;
@@ -41,7 +42,7 @@ function filesOf({ name, number, title, question, names, run, scenes, proof, exe
     ]),
     exercises.length + experiments.length > 0 && "## Try it",
     exercises.map((it) => [named(call({ pose: { name: it } }).task.text, names), code(`quorate exercise ${it}`)]),
-    experiments.map((it) => [it.text, code(`quorate check ${call({ read: [it.challenge.check] }).answer}`)]),
+    experiments.map((it) => [it.text, code(command(it.challenge.check))]),
     homework && ["## Homework", homework],
   );
   return [[`${name}.md`, text], ...[...pictures].map((it) => it.reverse())];

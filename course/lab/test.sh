@@ -23,7 +23,7 @@ unset QUORATE_LAB_WASM
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 static=
-known=(lint scenes page menus rules exercises layout course server)
+known=(lint scenes page menus rules exercises layout course server slides)
 if [[ "${1:-}" == --static ]]; then
     shift
     static=1

@@ -153,6 +153,17 @@ def effective_lines(handlers: Handlers, call: Call) -> str:
     return "\n".join(_numbered_line(place, class_file) for place in places[-LINES_MAX:])
 
 
+def waiting_line(handlers: Handlers, name: str, place: int) -> str:
+    """Returns the numbered line of an `await`, by the name of its program and its place there."""
+    program = handlers.subject.programs.by_name.get(name)
+    if program is None or place not in program.places:
+        return name
+
+    line = program.function.__code__.co_filename, program.places[place].line
+    class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
+    return _numbered_line(line, class_file)
+
+
 def uses_of_attributes(handlers: Handlers, call: Call) -> str:
     """Returns a line for each use of an attribute in a step: its name, a kind, and the code.
 

@@ -177,6 +177,10 @@ class Driver(Handlers):
         with hiding_numbers():
             return _diagnosis.effective_lines(self, Call(*arguments))
 
+    def waiting_line(self, program: str, place: int) -> str:
+        """Returns the line of code at which a frame waits. `steps.rs` calls it."""
+        return _diagnosis.waiting_line(self, program, place)
+
     def uses(self, *arguments: Any) -> str:
         """Returns the lines in which a `Call` uses each attribute. `steps.rs` calls it."""
         with hiding_numbers():

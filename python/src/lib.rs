@@ -34,6 +34,7 @@ mod steps;
 mod symmetry;
 mod tree;
 mod variety;
+mod waiting;
 
 use std::cell::OnceCell;
 use std::ffi::OsString;

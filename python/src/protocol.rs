@@ -27,6 +27,7 @@ use crate::state::{Attributes, Disk};
 use crate::statics::leak;
 use crate::steps::{ByAddress, Step, StepTable};
 use crate::tree::{Kind, Tree};
+use crate::waiting::{FRAMES, waiting_lines};
 
 type Config = ByAddress<StepTable>;
 
@@ -218,6 +219,9 @@ fn handle<Q: PythonProblem>(
     let (variables_read, variables_set) = step.footprint;
     cx.touch(variables_read, variables_set);
     cx.draw(CODE, || Figure::Text(table.lines(&call, &step).into()));
+    if [&previous.0, &step.state[0]].iter().any(|state| state.attribute(FRAMES).is_some()) {
+        cx.draw(quorate_diagram::WAITING, || Figure::Text(waiting_lines(table, &step.state[0])));
+    }
     if cx.needs_footprint() {
         cx.touch_entries(step.entries);
         cx.draw(Figure::USES, || Figure::Text(table.uses(&call)));

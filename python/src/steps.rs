@@ -286,6 +286,15 @@ impl StepTable {
         step.lines.get_or_init(|| self.session.call(ask).unwrap_or_default())
     }
 
+    /// Returns the numbered line of code at which an `async def` waits, by the `program` and the
+    /// `place` of its frame.
+    pub(crate) fn waiting_line(&self, program: &str, place: i64) -> String {
+        let ask = |py: Python<'_>| {
+            self.driver.call_method1(py, "waiting_line", (program, place))?.extract(py)
+        };
+        self.session.call(ask).unwrap_or_default()
+    }
+
     /// Returns a line for each use of an attribute in a step, as [`Figure::USES`] has it.
     ///
     /// [`Figure::USES`]: quorate::kernel::Figure::USES

@@ -1,6 +1,7 @@
 """Handlers that wait, services, roles that fail, and what their counterexamples show."""
 
 import ast
+import json
 import re
 import subprocess
 import textwrap
@@ -515,6 +516,19 @@ def test_a_counterexample_to_liveness_has_the_loop_and_what_stays_false():
         loop = text.partition("The loop:")[2]
         assert "self.database.select" in loop and "published is false in each pass" in loop
         assert re.search(r"relay +published = \{2\}\n +database +rows = \{1, 2\}", loop)
+
+
+def test_the_page_of_a_run_has_each_waiting_line_with_its_variables(tmp_path):
+    page = tmp_path / "run.html"
+    file = ROOT / "python" / "tests" / "cases" / "reports" / "iceberg_commit.py"
+    subprocess.run([BIN / "quorate", "check", f"{file}:Writer", "--html", page], check=False)
+    data = json.loads(re.search(r'id="data">(.*?)</script>', page.read_text("utf-8"))[1])
+
+    waits = list(data["waiting"].values())
+    (at_swap,) = [text for text in waits if "self.catalog.swap(base, file)" in text]
+    assert re.match(r"\d+: if await q.timeout", at_swap)
+    assert "file = (writer0, 0)" in at_swap and "self =" not in at_swap
+    assert any("self.history += (new,)" in lines for lines in data["code"].values())
 
 
 def test_pytest_shows_the_counterexample_of_a_check_that_fails(tmp_path):

@@ -1,10 +1,12 @@
 // The rules beside a run. The student changes one, predicts, and lets the checker answer.
 /** @import { Player } from "./player.js" */
 /** @import { Status } from "./search.js" */
+import { content } from "./content.js";
 import { button, element, fill, reason } from "./dom.js";
 import { entry, oneOf, openMenu, optional } from "./menu.js";
 import { Stopped } from "./program.js";
 import { key } from "./script.js";
+import { toneOf } from "./search.js";
 
 /** The time for a question whether something can happen, unless the page has bounded it. */
 const BUDGET = "10s";
@@ -14,6 +16,38 @@ const FIELD_MAX = 24;
 
 /** @param {Q.Question} question */
 const asksWhetherItCan = (question) => question.require?.[0]?.startsWith("never ") ?? false;
+
+/** Joins names as in "a, b or c". @param {string[]} names */
+const oneOfThese = (names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" or ");
+
+/** Returns the result of "Break it", and the rest of its sentence. @param {Q.Answer} answer */
+function attack({ outcome, requirements, scope, is_limited: isLimited, run }) {
+  const names = oneOfThese(requirements);
+  switch (outcome) {
+    case "violated": {
+      const violated = run?.timeline.requirements.filter((it) => requirements.includes(it.name)) ?? [];
+      const shown = violated.find((it) => it.verdict === "violated");
+      const excuse = shown?.excuse ? ", which is not promised here" : "";
+      return [
+        "It breaks:",
+        ` ${shown ? "the run below" : "a run"} violates ${shown?.name ?? requirements[0]}${excuse}.`,
+      ];
+    }
+    case "proved":
+      return [isLimited ? "Proved within bounds:" : "Proved:", ` no run violates ${names}, ${scope}.`];
+    case "no-violation":
+      return ["Not found:", ` no random run has violated ${names}, but that is no proof.`];
+    default:
+      return ["Not settled:", " the search has found neither a counterexample nor a proof."];
+  }
+}
+
+/** Returns the result of "Can this happen?", and the rest of its sentence. @param {Q.Answer} answer */
+function reachability(answer) {
+  if (answer.outcome === "violated") return ["Yes, it can:", " it happens in the run below."];
+  if (answer.outcome === "proved") return ["No:", ` it happens in no run ${answer.scope}.`];
+  return ["Not settled:", " the search has found no such run, but that is no proof."];
+}
 
 export class Algorithm {
   node = element("aside", { "aria-label": "The algorithm" });
@@ -28,6 +62,7 @@ export class Algorithm {
   );
   #isUnfolded = false;
   #sliders = element("div");
+  #target = element("p", { class: "target" });
   /** @type {Map<string, { item: HTMLElement, who: HTMLElement }>} */ #rules = new Map();
   /** @type {HTMLInputElement[]} */ #guesses;
   #shown = "";
@@ -47,24 +82,26 @@ export class Algorithm {
     );
     const tools =
       !player.task &&
+      // Slides without a program have only the answer to the question of their page.
+      (!content.recorded || !!challenge) &&
       element(
         "div",
         { class: "ask" },
-        this.#sliders,
+        !content.recorded && this.#sliders,
+        this.#target,
         element("p", { role: "radiogroup", "aria-label": "prediction" }, "I predict:", ...guesses),
         element(
           "p",
           {},
-          button(isReach ? "Can this happen?" : "Break it", () => this.#search(challenge?.check), {
-            class: challenge ? "main" : "",
-          }),
-          button(isReach ? "Ask more…" : "Can this happen?", (press) => this.#ask(press)),
+          button(isReach ? "Can this happen?" : "Break it", () => this.#search(), { class: challenge ? "main" : "" }),
+          !content.recorded && button(isReach ? "Ask more…" : "Can this happen?", (press) => this.#ask(press)),
         ),
       );
     fill(this.node, element("h2", { title: algorithm.source }, algorithm.name), this.#list, this.#unfold, tools);
     player.addEventListener("change", () => {
       status.clear();
       this.#update();
+      this.#pose();
       this.#fold();
     });
     player.addEventListener("frame", () => this.#light());
@@ -118,7 +155,7 @@ export class Algorithm {
         const item = element(
           "li",
           {},
-          this.player.task
+          this.player.task || content.recorded
             ? element("div", { tabindex: 0 }, ...words)
             : element("button", { type: "button", click: (press) => this.#rule(press, id) }, ...words),
         );
@@ -191,7 +228,7 @@ export class Algorithm {
         ]),
     );
     if (told && !lit.has(told)) lit.set(told, "");
-    if (this.#lit === (this.#lit = key([...lit]))) return;
+    if (this.#lit === (this.#lit = key([...lit, this.#list.clientHeight]))) return;
     for (const [id, { item, who }] of this.#rules) {
       item.classList.toggle("lit", lit.has(id));
       who.textContent = lit.get(id) ?? "";
@@ -199,7 +236,7 @@ export class Algorithm {
     const first = this.#list.querySelector("li:has(em)") ?? this.#list.querySelector(".lit");
     if (!(first instanceof HTMLElement)) return;
     const top = first.offsetTop - this.#list.scrollTop;
-    if (top < 0 || top > this.#list.clientHeight / 2) this.#list.scrollTop = first.offsetTop - 8;
+    if (top < 0 || top + first.offsetHeight > this.#list.clientHeight - 8) this.#list.scrollTop = first.offsetTop - 8;
   }
 
   /** @param {Event} press @param {string} id */
@@ -280,37 +317,60 @@ export class Algorithm {
     this.#search(posed && asksWhetherItCan(posed) && !namesRule ? posed : undefined, [`never ${condition}`]);
   }
 
-  /** Asks a posed question with the present rules, or else lets the program choose one. @param {Q.Question} [posed] */
-  async #search(posed, require = (posed ?? this.first).require) {
+  /** Returns the question of the page, if it suits the present rules. The bounds for one bug can hide another. */
+  get #posed() {
+    const [posed, { mutant }] = [this.challenge?.check, this.player.runs[0].check];
+    return posed && (asksWhetherItCan(posed) || !mutant || mutant === posed.mutant) ? posed : undefined;
+  }
+
+  /** Returns the requirements that the main button attacks. If there are none, it attacks all that are promised. */
+  get #attacked() {
+    const [{ check, algorithm }] = this.player.runs;
+    const isOfPage = !check.mutant || asksWhetherItCan(this.first);
+    return this.#posed?.require ?? (isOfPage ? this.first.require : undefined) ?? algorithm.attacks;
+  }
+
+  /** Says what the student is to predict. */
+  #pose() {
+    const [attacked, [{ algorithm }]] = [this.#attacked, this.player.runs];
+    const target = attacked.length > 0 ? oneOfThese(attacked) : `a promise of ${algorithm.name}`;
+    if (asksWhetherItCan({ ...this.first, require: attacked })) fill(this.#target, "Is there such a run?");
+    else fill(this.#target, "Can a run violate ", element("b", {}, target), "?");
+  }
+
+  /** Asks a posed question with the present rules, or else lets the program choose one. @param {Q.Question} [posed] @param {string[]} [reach] */
+  async #search(posed, reach) {
     await this.player.pending.catch(() => {});
     const [{ check, timeline }] = this.player.runs;
+    const [own, attacked] = reach ? [posed, reach] : [this.#posed, this.#attacked];
+    const require = attacked.length > 0 ? attacked : undefined;
     const isReach = asksWhetherItCan({ ...check, require });
-    // The bounds that a page has for its own error can hide another.
-    const isOwn = posed && (isReach || !check.mutant || check.mutant === posed.mutant);
-    const other = isReach
-      ? { ...check, require, budget: BUDGET }
-      : { ...check, require: check.mutant ? undefined : require };
-    const question = isOwn ? { ...this.#with(posed), require } : other;
+    const question = own
+      ? { ...this.#with(own), require }
+      : { ...check, require, budget: isReach ? BUDGET : undefined };
     const guess = this.#guesses.find((it) => it.checked)?.value;
-    const answer = await (isOwn || isReach ? this.status.call("ask", question) : this.status.call("break", question));
+
+    const answer = await (own || isReach ? this.status.call("ask", question) : this.status.call("break", question));
     if (!answer) return;
     const { outcome, run } = answer;
     if (run && outcome === "violated") this.player.show(run);
+
     const broken = timeline.requirements.find((it) => it.verdict === "violated" && !it.asks_if_reachable);
     if (broken && outcome !== "violated" && !isReach) {
       const words = `The run below violates ${broken.name}, which is beyond what this search has covered.`;
-      return this.status.verdict(answer, element("strong", {}, words));
+      return this.status.answer("", answer, element("strong", {}, words));
     }
-    const words = isReach
-      ? ["Yes, it can.", "No, not within these bounds."]
-      : ["It breaks.", answer.is_limited ? "Proved, but only within the bounds below." : "Proved for the model below."];
-    const result = words[["violated", "proved"].indexOf(outcome)];
+
+    const [result, sentence] = isReach ? reachability(answer) : attack(answer);
+    const isSettled = outcome === "violated" || outcome === "proved";
     const isPosed = key(question) === key(this.challenge?.check) && outcome === this.challenge?.verdict;
-    this.status.verdict(
+    this.status.answer(
+      isReach && outcome === "violated" ? "" : toneOf(outcome),
       answer,
-      element("strong", {}, result ?? "Nothing was found, which is no proof."),
-      result && guess && (guess === outcome ? " You were right." : " You predicted otherwise."),
+      element("strong", {}, result),
+      sentence,
       isPosed && ` ${this.challenge?.reason}`,
+      isSettled && guess && element("mark", {}, guess === outcome ? "You were right" : "You predicted otherwise"),
     );
     for (const it of this.#guesses) it.checked = false;
   }

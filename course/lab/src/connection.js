@@ -1,5 +1,7 @@
-// The two ways to the lab's program. Each answers calls in their order, and ends them when it is closed.
+// The three ways to the lab's program. Each answers calls in their order, and ends them when it is closed.
+import { content } from "./content.js";
 import { $ } from "./dom.js";
+import { key } from "./script.js";
 
 /** @typedef {{ id: number, progress?: string, reply?: any }} Message */
 /** @typedef {{ send: (id: number, call: object) => void, close: () => void }} Connection */
@@ -17,6 +19,15 @@ export const toWorker = (receive, fail) => {
   worker.postMessage($("program").textContent);
   return { send: (id, call) => worker.postMessage({ id, call }), close: () => worker.terminate() };
 };
+
+/** Looks the answer up in slides that have no program. @type {Connect} */
+export const toRecording = (receive) => ({
+  send(id, call) {
+    const [, answer] = content.recorded?.find(([ask]) => key({ ask }) === key(call)) ?? [];
+    receive({ id, reply: answer ?? { error: "these slides have only the runs of the chapters. Use `quorate lab`" } });
+  },
+  close() {},
+});
 
 /** Asks `quorate lab`, which ends a call when its request is aborted. @type {Connect} */
 export const toServer = (receive, fail) => {

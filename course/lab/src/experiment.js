@@ -123,7 +123,7 @@ export async function showExperiment(page, words, given, go) {
 
 /** @param {HTMLElement} page */
 export function showExamples(page) {
-  fill($("title"), "Published errors, and other runs");
+  fill($("title"), "Published bugs, and other runs");
   entitle("Examples");
   page.append(
     element(

@@ -45,6 +45,7 @@ export class Process {
   /** @type {Q.Span[][]} */ outputs = [];
   /** @type {Map<string, Q.Figure & { since: number }>} */ figures = new Map();
   /** @type {Map<string, Q.Span[]>} */ fields = new Map();
+  /** @type {Map<string, Q.Span[]>} What its protocol draws on request. */ extras = new Map();
   /** @type {Q.Span[][]} The entries that its log has lost last. */ dropped = [];
   /** @type {{ options: number, chosen: number, at: number }[]} */ choices = [];
   /** @type {Set<string>} What has happened to it. */ notes = new Set();
@@ -107,6 +108,10 @@ export class Process {
   /** @param {string} name @param {Q.Figure} figure @param {number} since */
   #draw(name, figure, since) {
     if (figure.kind === "field") return this.fields.set(name, figure.label);
+    // A text whose name is in parentheses is shown like a field: only where a scene asks for it.
+    const [, optional] = /^\((.*)\)$/.exec(name) ?? [];
+    if (optional)
+      return figure.kind === "text" ? this.extras.set(optional, figure.label) : this.extras.delete(optional);
     const old = this.figures.get(name);
     if (old?.kind === "log" && figure.kind === "log" && figure.entries.length > 0) {
       const kept = new Set(figure.entries.map(String));
@@ -129,7 +134,12 @@ export class Frame {
     this.run = run;
     this.moment = moment;
     this.names = names;
-    this.processes = Array.from({ length: run.n }, (_, id) => new Process(id, run.traitors.includes(id)));
+    // Beside a traitor, the model counts a crashed process as a traitor too. The picture shows what it really does.
+    const onlyCrashes = (/** @type {number} */ id) =>
+      run.changes.some((it) => it.process === id && it.what.kind === "crash") &&
+      !run.transfers.some((it) => it.lie && it.message.from === id);
+    const isTraitor = (/** @type {number} */ id) => run.traitors.includes(id) && !onlyCrashes(id);
+    this.processes = Array.from({ length: run.n }, (_, id) => new Process(id, isTraitor(id)));
     this.changes = run.changes.filter(
       (it) => it.at <= moment && (!isGeneric || ["input", "crash"].includes(it.what.kind)),
     );
@@ -139,6 +149,8 @@ export class Frame {
       const hasLeft = run.timed ? it.sent <= moment : it.sent < moment;
       return hasLeft && (fate !== "moving" || it.fate !== "unsent") ? [{ ...it, index, fate }] : [];
     });
+    /** The values that are chosen by now, if the protocol has votes. */
+    this.chosen = isGeneric ? undefined : run.chosen?.filter((it) => it.at <= moment);
     const isOver = run.changes.every((it) => it.at <= moment);
     /** A requirement is judged on the whole run, so only the end shows it. */
     this.requirements = isOver && !isGeneric ? run.requirements : [];

@@ -4,6 +4,7 @@ import { content, start } from "./content.js";
 import { $, element, entitle, fill } from "./dom.js";
 import { toHash } from "./link.js";
 import { program } from "./program.js";
+import { changeOf } from "./share.js";
 import { showScene } from "./stage.js";
 import { Task, assignment, pose } from "./task.js";
 
@@ -78,15 +79,24 @@ function navigation(pages, at, link, number) {
  */
 async function keepChanges(player, given, title, link) {
   const own = player.runs;
-  player.addEventListener("change", () => {
-    const [answer, beside] = player.runs.map(({ asked }, at) =>
-      asked.answer === own[at].asked.answer ? "" : asked.answer,
-    );
-    history.replaceState(null, "", link({ answer, beside }));
+  const write = (/** @type {string[]} */ [answer, beside]) => history.replaceState(null, "", link({ answer, beside }));
+  player.addEventListener("change", async () => {
+    const { runs } = player;
     entitle(player.summary, title);
+    if (content.recorded) return;
+
+    // The whole question is in the address at once, and its short form as soon as the program has confirmed that.
+    const whole = runs.map(({ asked }, at) => (asked.answer === own[at].asked.answer ? "" : asked.answer));
+    write(whole);
+    const written = location.hash;
+    const short = await Promise.all(whole.map((it, at) => it && changeOf(own[at].asked, runs[at].asked)));
+    if (location.hash === written && player.node.isConnected) write(short);
   });
   for (const [at, answer] of given.entries()) {
-    if (answer && own[at]) await player.change((await program.call("read", [answer])).question, at);
+    if (!answer || !own[at]) continue;
+    // A counterexample of "Break it" may be judged by other requirements than the run of the page.
+    const { run } = await program.call("ask", (await program.call("read", [own[at].asked.question, answer])).question);
+    if (run) player.show(run, at);
   }
 }
 
@@ -140,5 +150,10 @@ export async function showLesson(page, fields) {
   }
   const keep = (/** @type {string} */ it) =>
     page.isConnected && history.replaceState(null, "", link(pages[at], { answer: (answer = it) }));
-  await new Task(page, assignment(exercise, student), task, task.run?.names ?? names, keep).open(answer);
+  // An exercise that stands alone, such as the dare of the front page, leads on to its chapter.
+  const next =
+    posed && content.audience === "anybody" && content.chapters.find((it) => it.exercises.includes(exercise));
+  await new Task(page, assignment(exercise, student), task, task.run?.names ?? names, keep, next || undefined).open(
+    answer,
+  );
 }

@@ -3,12 +3,15 @@
 const FIELD = /^(chapter|exercise|scene|step|student|answer|beside|names)=(.*)$/;
 
 /** @param {string | number} word */
-const escaped = (word) => encodeURIComponent(word).replace(/%(3A|2C|40|2F)/g, decodeURIComponent);
+const escaped = (word) => encodeURIComponent(word).replace(/%(3A|2C|40|2F|3D)/g, decodeURIComponent);
+
+/** Writes the value of a field, in which a + stands for a space. @param {string | number} value */
+const written = (value) => escaped(value).replaceAll("%20", "+");
 
 /** @param {string[]} words @param {Record<string, string | number | null | undefined>} fields */
 export function toHash(words, fields = {}) {
-  const pairs = Object.entries(fields).flatMap(([key, it]) => (it || it === 0 ? `${key}=${escaped(it)}` : []));
-  return `#${[words.map(escaped).join("+").replaceAll("%3D", "="), ...pairs].filter(Boolean).join("&")}`;
+  const pairs = Object.entries(fields).flatMap(([key, it]) => (it || it === 0 ? `${key}=${written(it)}` : []));
+  return `#${[words.map(escaped).join("+"), ...pairs].filter(Boolean).join("&")}`;
 }
 
 /** Throws if a part is unknown. @param {string} hash */
@@ -22,7 +25,7 @@ export function fromHash(hash) {
     const isNumber = key === "scene" || key === "step";
     if (!key || key in fields || (isNumber && !/^\d+$/.test(value)))
       throw new Error(`"${part}" in this link cannot be read`);
-    fields[key] = decodeURIComponent(value);
+    fields[key] = decodeURIComponent(value.replaceAll("+", " "));
   }
   return { words, fields };
 }

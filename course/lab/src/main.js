@@ -5,6 +5,7 @@ import { showExamples, showExperiment } from "./experiment.js";
 import { showLesson } from "./lesson.js";
 import { fromHash, toHash } from "./link.js";
 import { program, searcher } from "./program.js";
+import { welcomeLinks } from "./share.js";
 
 /** @param {string} hash */
 function go(hash) {
@@ -49,5 +50,7 @@ addEventListener("keydown", (press) => {
   $(id).click();
 });
 addEventListener("hashchange", show);
+addEventListener("DOMContentLoaded", welcomeLinks);
+document.body.classList.toggle("recorded", content.recorded !== null);
 document.body.classList.toggle("sheet", content.audience === "student");
 show();

@@ -46,12 +46,36 @@ function verdict(frame, width, { taught, isTold }) {
     const box = paragraph(frame.named(words), width - 28, frame.isReached ? "bold" : "ground bold");
     return framed({ ...box, width: width - 24 }, frame.isReached ? "lit reached" : "bad violation", 12, 4);
   }
+  // A scene that ends with blocked processes says so itself, and "too early" would seem to contradict it.
   if (open.length > 0)
-    return paragraph(`The run ends too early to judge ${known(open).join(", ") || "everything"}.`, width, "quiet");
+    return (
+      !isTold && paragraph(`The run ends too early to judge ${known(open).join(", ") || "everything"}.`, width, "quiet")
+    );
   const holding = known(frame.requirements);
   const names = holding.length > 5 ? `all ${frame.requirements.length} requirements` : holding.join(", ");
   const words = names ? `✓ This run keeps ${names}.` : "✓ This run keeps all that this page checks.";
   return frame.requirements.length > 0 && framed(paragraph(words, width - 4, "good"), "ground", 2);
+}
+
+/** Says which values are chosen, and since when. No process need know that. @param {Frame} frame @param {number} width */
+function chosen(frame, width) {
+  if (!frame.chosen) return undefined;
+  const line = (/** @type {Box} */ box, /** @type {string} */ style) =>
+    framed({ ...box, width: width - 24 }, style, 12, 2);
+  if (frame.chosen.length === 0) return line(paragraph("No value is chosen yet.", width - 28, "quiet"), "panel");
+
+  const isUnknown = frame.processes.every((it) => it.decisions.length === 0);
+  const lines = frame.chosen.map(({ at, label, voters }) => {
+    const names = voters.map((id) => frame.name(id)).join(", ");
+    const words = `${names} have accepted it${isUnknown ? ", but nobody has decided" : ""}.`;
+    const parts = [
+      text(`Chosen at ${frame.when(at)}:`, "bold"),
+      frame.label([...label, "."]),
+      paragraph(words, width - 28),
+    ];
+    return flow(parts, 6, width - 28, 0);
+  });
+  return line(stack(lines, 0), "box lit chosen");
 }
 
 /** @param {Frame} frame @param {Options} options @returns {Box} */
@@ -152,7 +176,7 @@ export function picture(frame, options) {
   const same = focus !== undefined && framed(text(`${frame.name(focus)} sees the same in both`), "lit");
   const head = !!caption && flow([paragraph(caption, width, "bold"), same], 14, width);
   const cut = frame.run.truncated && paragraph("Only the beginning of this long run is drawn.", width, "quiet");
-  const foot = stack([cut, verdict(frame, width, options)]);
+  const foot = stack([cut, chosen(frame, width), verdict(frame, width, options)]);
   const inner = {
     ...options,
     width,

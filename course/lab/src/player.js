@@ -1,5 +1,6 @@
 // Plays one run, or two side by side, and lets the student change them.
 import { Changes } from "./changes.js";
+import { content } from "./content.js";
 import { button, element, fill, reason } from "./dom.js";
 import { Frame, moments, named } from "./frame.js";
 import { entry, openMenu } from "./menu.js";
@@ -11,13 +12,17 @@ import { root } from "./svg.js";
 /** The milliseconds from one moment to the next, and for a whole run at most. */
 const [STEP_MS, PLAY_MS] = [900, 6000];
 
+/** A picture that is too high for its view is drawn at the first of these scales that fits, or else it scrolls. */
+const SCALES = [1, 0.92, 0.84, 0.76, 0.68, 0.6];
+
+const isNarrow = () => matchMedia("(width < 900px)").matches;
+
 /** Returns the room in an element, in the units of a picture. @param {Element} node */
 export function room(node) {
   const type = parseFloat(getComputedStyle(document.documentElement).fontSize) / 16;
   // A picture that has much room is drawn larger.
   const scale = Math.max(type, Math.min(node.clientWidth / 940, node.clientHeight / 440));
-  const isNarrow = matchMedia("(width < 900px)").matches;
-  return { width: Math.max(280, node.clientWidth / scale), height: isNarrow ? 760 : node.clientHeight / scale };
+  return { width: Math.max(280, node.clientWidth / scale), height: isNarrow() ? 760 : node.clientHeight / scale };
 }
 
 /** Returns the last moment up to which two runs are the same. @param {Q.Timeline} one @param {Q.Timeline} other */
@@ -41,7 +46,7 @@ function lostEvents({ question, events }, wanted, ran) {
 const unopened = (press) => (/** @type {unknown} */ error) =>
   error instanceof Stopped || openMenu(press, "No answer", element("p", { role: "alert" }, reason(error)));
 
-/** It emits "frame" after each drawing, and "change" when it has another run. */
+/** It emits "frame" after each drawing, "change" when it has another run, and "share" if its link is wanted. */
 export class Player extends EventTarget {
   /** @type {Q.Run[][]} The runs before each change. */ history = [];
   /** @type {Frame[]} */ frames = [];
@@ -54,6 +59,8 @@ export class Player extends EventTarget {
   #animation = 0;
   /** @type {Q.View} */ #view;
   #size = { width: 0, height: 0 };
+  /** The present one of `SCALES`. It does not grow while a run plays, or the picture would jump. */
+  #scale = 1;
   /** @type {HTMLInputElement} */
   #slider = element("input", {
     type: "range",
@@ -101,9 +108,9 @@ export class Player extends EventTarget {
       this.#play,
       this.#slider,
       this.#clock,
-      this.#undo,
+      !content.recorded && this.#undo,
       this.#switch,
-      more,
+      content.recorded ? element("span", { class: "quiet" }, "To change a run, use quorate lab.") : more,
     );
     this.node = element(
       "div",
@@ -206,11 +213,14 @@ export class Player extends EventTarget {
     const replaced = this.#replaced.get(run) ?? [];
     const isSilent = (/** @type {Q.Event} */ it) =>
       typeof it === "object" && "crash" in it && run.timeline.traitors.includes(it.crash.process);
+    const { name, broken_bound: bound } = run.algorithm;
+    const isNewlyBroken = bound && !(this.history[0] ?? this.runs)[index].algorithm.broken_bound;
     return [
       n !== first.n && `This run has n = ${n} and f = ${f}, where the page has n = ${first.n} and f = ${first.f}.`,
       n === first.n &&
         Number(f) > Number(first.f) &&
         `f is now ${f}, and was ${first.f}. Rounds and thresholds can change with it.`,
+      isNewlyBroken && `${name} needs ${bound}, which no longer holds.`,
       replaced.length > 0 &&
         `Your change takes the place of the ${replaced.length > 1 ? `${replaced.length} earlier faults` : `earlier fault (${replaced[0]})`}.`,
       run.asked.question.script?.some(isSilent) && "With a traitor, a crash counts as a traitor that falls silent.",
@@ -238,8 +248,20 @@ export class Player extends EventTarget {
     this.#play.textContent = "Play";
   }
 
+  /** Returns the picture of a run, made smaller if the view is too low for it. @param {number} index */
+  #fitted(index) {
+    // On a narrow screen the page scrolls, and so has room for any height.
+    const scales = isNarrow() ? [1] : SCALES.filter((it) => it <= this.#scale);
+    let box = this.#picture(index, (this.#scale = scales[0]));
+    for (const scale of scales.slice(1)) {
+      if (box.height * this.#scale <= this.#size.height + 1) break;
+      box = this.#picture(index, (this.#scale = scale));
+    }
+    return box;
+  }
+
   /** @param {number} index */
-  #picture(index) {
+  #picture(index, scale = 1) {
     const { scene, runs, frames } = this;
     const [moment, end] = [frames[index].moment, this.#end];
     // What a scene says of its runs holds only until they change, and up to its moment.
@@ -250,7 +272,10 @@ export class Player extends EventTarget {
     );
     return picture(frames[index], {
       ...staged,
-      ...this.#size,
+      width: this.#size.width / scale,
+      height: this.#size.height / scale,
+      // In an exercise, the violation is what the student was asked for, and needs no excuse.
+      isTold: staged.isTold || !!this.task,
       messages: moment === end ? staged.messages : null,
       view: this.#view,
       taught: this.taught,
@@ -265,8 +290,9 @@ export class Player extends EventTarget {
     const isGeneric = this.scene.generic && this.history.length === 0;
     this.frames = this.runs.map((it) => new Frame(it.timeline, moment, this.names, isGeneric));
     const when = this.frames[0].when(this.runs[0].timeline.timed ? before : after);
+    if (!this.#animation) this.#scale = 1;
     this.views.forEach((view, index) => {
-      view.innerHTML = root(this.#picture(index), `The run, ${when}`);
+      view.innerHTML = root(this.#fitted(index), `The run, ${when}`);
       // A picture that is too high shows its end, where the verdict is.
       if (this.frames[index].violated.length > 0) view.scrollTop = view.scrollHeight;
     });
@@ -288,7 +314,7 @@ export class Player extends EventTarget {
   /** @param {Event} press @param {number} index */
   #pick(press, index) {
     const target = /** @type {Element} */ (press.target).closest("[data-process], [data-transfer]");
-    if (!(target instanceof SVGElement)) return;
+    if (!(target instanceof SVGElement) || content.recorded) return;
     press.preventDefault();
     this.#stop();
     const { process, transfer } = target.dataset;
@@ -306,6 +332,7 @@ export class Player extends EventTarget {
     };
     const opened = this.#changes(0).ofRun(
       press,
+      entry("Copy its link", [], () => void this.dispatchEvent(new Event("share"))),
       entry("Save the picture", [], save),
       element("details", {}, element("summary", {}, "Its command"), element("code", {}, `quorate run ${asked.answer}`)),
     );

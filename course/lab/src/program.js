@@ -1,10 +1,14 @@
 // Calls the lab's program.
 /** @import { Connection, Message } from "./connection.js" */
-import { toServer, toWorker } from "./connection.js";
+import { toRecording, toServer, toWorker } from "./connection.js";
+import { content } from "./content.js";
 import { $ } from "./dom.js";
 
 // A static page has the program at its end. A page without one asks its server.
 const isRead = new Promise((resolve) => document.addEventListener("DOMContentLoaded", resolve));
+
+/** Returns true if the page comes from `quorate lab`. It is known once the whole page is read. */
+export const isServed = () => !content.recorded && !$("program").textContent;
 
 /** The error of a call that nobody waits for any more. */
 export class Stopped extends Error {}
@@ -29,7 +33,7 @@ class Program {
 
   start() {
     return (this.#connection ??= isRead.then(() => {
-      const connect = $("program").textContent ? toWorker : toServer;
+      const connect = isServed() ? toServer : content.recorded ? toRecording : toWorker;
       return connect(
         (message) => this.#receive(message),
         (error) => this.stop(error),

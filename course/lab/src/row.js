@@ -3,10 +3,12 @@
 /** @import { Frame, Process, Transfer } from "./frame.js" */
 import { BLOCK, NEVER, TICKS_PER_MS } from "./frame.js";
 import { envelope, isLost } from "./ring.js";
-import { LINE, flow, framed, moved, stack, tag, target, text } from "./svg.js";
+import { LINE, arrow, flow, framed, moved, stack, tag, target, text } from "./svg.js";
 
 /** The most entries of a log, outputs, and empty places of a tally that are drawn. */
 const ITEMS_MAX = 6;
+/** The most blocks of a chain that are drawn. */
+const CHAIN_MAX = 4;
 /** The most rounds whose messages are drawn. */
 const ROUNDS_MAX = 2;
 const FATES = { received: "", repeated: "again", lost: "lost", unsent: "not sent", moving: "in transit" };
@@ -47,25 +49,48 @@ function figure(frame, it, width) {
   }
 }
 
-/** Returns the blocks that a block extends, as the proposals name them: "genesis ← A ←". @param {Frame} frame @param {Q.Span[]} block */
-function ancestry(frame, block) {
+/**
+ * Draws blocks as boxes, each with an arrow to its parent. If a process holds two branches, each is a chain of its own.
+ * @param {Frame} frame @param {Extract<Q.Figure, { kind: "log" }>} held @param {number} width
+ */
+function chains(frame, { entries, committed }, width) {
+  // Only the proposals say which block is the parent of which.
   const proposals = frame.run.transfers.map((it) => /(\S+) on (\S+):/.exec(`${it.label}`));
   const parents = new Map(proposals.flatMap((it) => (it ? [[it[1], it[2]]] : [])));
-  const chain = [];
-  for (let at = `${block}`.match(BLOCK)?.[0]; chain.length < 4 && (at = parents.get(at ?? ""));)
-    chain.unshift(`${at} ←`);
-  return frame.named(chain.length < 4 ? chain.join(" ") : ["… ←", ...chain.slice(1)].join(" "));
+  const names = entries.map((entry) => `${entry}`.match(BLOCK)?.[0] ?? "");
+
+  const link = { width: 26, height: LINE, svg: arrow({ x: 25, y: LINE / 2 }, { x: 1, y: LINE / 2 }, "ink") };
+  const block = (/** @type {string} */ name) => {
+    const at = names.indexOf(name);
+    // A process drops a block once it is applied, but that block is still a part of the chain.
+    if (at < 0) return framed(text(frame.named(name), "quiet"), "box");
+    const state = at < committed ? text("final", "good bold") : text("not final", "quiet");
+    return framed(flow([frame.label(entries[at]), state], 8), at < committed ? "box strong" : "box open dashed");
+  };
+
+  const tips = names.filter((name) => !names.some((other) => parents.get(other) === name));
+  return tips.map((tip) => {
+    const chain = [tip];
+    for (let parent; chain.length <= CHAIN_MAX && (parent = parents.get(chain[0]));) chain.unshift(parent);
+    const boxes = latest(chain.map(block), CHAIN_MAX);
+    return flow(
+      boxes.flatMap((box, at) => (at > 0 ? [link, box] : [box])),
+      2,
+      width,
+    );
+  });
 }
 
 /** Draws a log in a line of its own, so that those of all processes are aligned. @param {Frame} frame @param {Process} process @param {number} width */
 function log(frame, { figures, dropped }, width) {
   const [name = "", it] = [...figures].find(([, { kind }]) => kind === "log") ?? [];
   if (it?.kind !== "log") return undefined;
+  if (`${it.entries[0]}`.search(BLOCK) === 0)
+    return flow([text(name, "quiet"), ...chains(frame, it, width)], 12, width);
   const entries = it.entries.map((entry, at) =>
     framed(frame.label(entry, width - 12), at < it.committed ? "box strong" : "box open dashed"),
   );
   const [final, open] = [entries.slice(0, it.committed), entries.slice(it.committed)];
-  const isChain = `${it.entries[0]}`.search(BLOCK) === 0;
   const lost =
     dropped.length > 0 &&
     titled(
@@ -77,11 +102,10 @@ function log(frame, { figures, dropped }, width) {
     name,
     [
       entries.length === 0 && text("empty", "quiet"),
-      isChain && text(ancestry(frame, it.entries[0])),
       ...latest(final),
-      final.length > 0 && text(isChain ? "final " : "committed ", "good bold"),
+      final.length > 0 && text("committed ", "good bold"),
       ...latest(open),
-      open.length > 0 && text(isChain ? "not final" : "not committed", "quiet"),
+      open.length > 0 && text("not committed", "quiet"),
       lost,
     ],
     width,
@@ -124,7 +148,7 @@ function knowledge(frame, it, fields, width) {
     frame.label([`${name} in ${Math.max(0, Math.round((due - frame.moment) / TICKS_PER_MS))} ms`], width, "quiet");
   return [
     it.input && !hasLog && titled("input", [frame.label(it.input, width)], width),
-    ...[...it.fields].map(
+    ...[...it.fields, ...it.extras].map(
       ([name, label]) => fields.includes(name) && titled(name, [frame.label(abridged(label), width)], width),
     ),
     ...figures.map((one) => figure(frame, one, width)),

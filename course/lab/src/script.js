@@ -313,7 +313,7 @@ export const KINDS = {
     ],
   },
   loss: { run: () => [first("loses messages", [share()], (loss) => ({ loss }))] },
-  duplicate: { run: () => [offer("repeats messages", [share()], (duplicate) => ({ duplicate }))] },
+  duplicate: { run: () => [offer("duplicates messages", [share()], (duplicate) => ({ duplicate }))] },
   gst: { run: (at) => [offer("becomes timely (GST)", [at.time()], (gst) => ({ gst }))] },
   "crash-loss": { run: () => [offer("loses messages in a crash", [share()], (it) => ({ "crash-loss": it }))] },
   "delay-bound": {

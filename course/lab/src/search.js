@@ -4,6 +4,9 @@ import { button, element, fill, reason } from "./dom.js";
 import { named } from "./frame.js";
 import { Stopped, searcher } from "./program.js";
 
+/** @param {string} outcome */
+export const toneOf = (outcome) => (outcome === "proved" ? "good" : outcome === "violated" ? "bad" : "");
+
 /** The line in which a search shows its progress, and then its result. */
 export class Status {
   node = element("div", { class: "status", role: "status" });
@@ -47,20 +50,20 @@ export class Status {
     }
   }
 
-  /** Shows a verdict with all its bounds. @param {Q.Answer} answer @param {Child[]} before */
-  verdict({ outcome, headline, details, run }, ...before) {
-    const [head, rest] = [named(outcome + headline, this.names), named(details.join("\n"), this.names)];
-    // After "Yes, it can", the run violates only the search's own "never".
-    const violated = run?.timeline.requirements.filter((it) => it.verdict === "violated") ?? [];
-    if (before.length && outcome === "violated" && violated.length && violated.every((it) => it.asks_if_reachable)) {
-      const summary = element("summary", {}, "How the run was found");
-      return this.tell("", ...before, element("details", {}, summary, `${head}\n${rest}`));
-    }
-    // The picture explains a violation. What a proof covers must be in sight.
-    const words =
-      outcome === "violated" && run
-        ? element("details", {}, element("summary", {}, head), rest)
-        : element("p", {}, `${head}\n${rest}`);
-    this.tell(outcome === "proved" ? "good" : outcome === "violated" ? "bad" : "", ...before, words);
+  /**
+   * Shows a sentence or two about a verdict, and folds the verdict itself away.
+   * @param {"good" | "bad" | ""} tone @param {Q.Answer} answer @param {Child[]} sentences
+   */
+  answer(tone, { outcome, headline, details }, ...sentences) {
+    const words = named([outcome + headline, ...details].join("\n"), this.names);
+    this.tell(tone, ...sentences, " ", element("details", {}, element("summary", {}, "Details"), words));
+  }
+
+  /** Shows the verdict of a question that the reader has typed. @param {Q.Answer} answer */
+  verdict(answer) {
+    const { outcome, headline, scope } = answer;
+    // What a proof covers must be in sight.
+    const covered = outcome === "proved" && `. It covers the runs ${scope}.`;
+    this.answer(toneOf(outcome), answer, outcome + headline, covered);
   }
 }

@@ -3,7 +3,7 @@
 /** @import { Frame } from "./frame.js" */
 import { moments } from "./frame.js";
 import { envelope, isLost, node, way } from "./ring.js";
-import { Space, along, centred, flow, framed, moved, path, target, text } from "./svg.js";
+import { LINE, Space, along, centred, flow, framed, moved, path, target, text } from "./svg.js";
 
 /** What is marked on the line of a process. */
 const WORDS = new Map([
@@ -43,6 +43,16 @@ export function spaceTime(frame, { width, height, focus, shared, messages }) {
   for (const at of shown) {
     const [{ x }, time] = [point(at, 0), text(run.timed || !at ? frame.when(at) : `end of ${frame.when(at)}`, "quiet")];
     if (space.take(time, [{ x, y: 14 }])) below += centred({ x, y: 14 }, time);
+  }
+  for (const { at, label } of frame.chosen?.filter((it) => it.at >= shown[0]) ?? []) {
+    const value = label.filter((it) => typeof it === "number");
+    const [{ x }, box] = [point(at, 0), framed(flow([frame.label(value), text("is chosen", "bold")]), "box lit")];
+    below += path("gold thick dashed", [
+      { x, y: 28 },
+      { x, y: bottom - LINE },
+    ]);
+    const place = inside({ x, y: bottom - LINE / 2 }, box);
+    above += centred(space.take(box, [place]) ?? place, box);
   }
   for (const it of frame.processes) {
     const { y } = point(0, it.id);

@@ -8,6 +8,7 @@ import { Player } from "./player.js";
 import { runOf } from "./program.js";
 import { key } from "./script.js";
 import { Status } from "./search.js";
+import { copyLink } from "./share.js";
 import { root } from "./svg.js";
 
 /** Adds a player to a page, and starts it. @param {HTMLElement} page @param {Player} player @param {Status} status */
@@ -15,6 +16,7 @@ export function stage(page, player, status, from = 0) {
   const hasRules = player.runs.length === 1 && !player.scene.generic;
   const rules = hasRules && new Algorithm(player, status, player.scene.challenge).node;
   page.append(element("div", { class: "stage" }, player.node, rules));
+  player.addEventListener("share", async () => status.tell("", ...(await copyLink())));
   player.start(from);
 }
 
@@ -42,7 +44,7 @@ function table([head, ...rows]) {
  */
 export async function showScene(page, scene, names, before) {
   const status = new Status(names);
-  page.append(element("p", { class: scene.challenge ? "told" : "told of-run" }, scene.text), status.node);
+  page.append(element("p", { class: scene.facts.length > 0 ? "told of-run" : "told" }, scene.text), status.node);
   if (!scene.run) {
     const figure = element("div", { class: "figure" }, !scene.graph && table(scene.table));
     if (scene.graph) figure.innerHTML = root(graph(scene.graph), "The picture of this step");

@@ -41,7 +41,7 @@ ${Object.keys(COLOURS)
 .picture .dashed { stroke-dasharray: 5 4 }
 .picture .stroke { fill: none; stroke: var(--quiet); stroke-width: 1.5; stroke-linejoin: round }
 .picture .thick { stroke-width: 3 }
-${["line", "ink", "bad", "traitor", "v0", "v1"].map((name) => `.picture .stroke.${name} { stroke: var(--${name}) }`).join("\n")}
+${["line", "ink", "bad", "traitor", "v0", "v1", "gold"].map((name) => `.picture .stroke.${name} { stroke: var(--${name}) }`).join("\n")}
 .picture .hit { fill: #000; stroke: #000; opacity: 0 }
 `;
 

@@ -2,10 +2,12 @@
 import { content, start } from "./content.js";
 import { button, element } from "./dom.js";
 import { Frame, named } from "./frame.js";
+import { toHash } from "./link.js";
 import { picture } from "./picture.js";
 import { Player, room } from "./player.js";
 import { program, runOf } from "./program.js";
 import { Status } from "./search.js";
+import { copyLink } from "./share.js";
 import { stage } from "./stage.js";
 import { root } from "./svg.js";
 
@@ -22,12 +24,15 @@ export class Task {
   /** @type {Player | undefined} */ #player;
   /** What the student would hand in: the options of a run, the suspects, or "impossible". */
   #answer = "";
+  /** @type {Q.Run | undefined} The run of "Show the solution", for which the student earns no praise. */ #solution;
 
   /**
    * @param {HTMLElement} page @param {Q.Assignment} assigned @param {Q.PosedTask} task @param {string[]} names
    * @param {(answer: string) => void} keep Writes an answer into the link.
+   * @param {Q.Chapter} [next] The chapter to go on with, once the task is solved.
    */
-  constructor(page, assigned, task, names, keep) {
+  constructor(page, assigned, task, names, keep, next) {
+    this.next = next;
     this.page = page;
     this.assigned = assigned;
     this.task = task;
@@ -86,9 +91,27 @@ export class Task {
     // A run in time may be long, and what matters is near its start.
     const player = (this.#player = new Player([run], this.names, run.timeline.timed ? { at: 5 } : {}, this.task));
     stage(this.page, player, this.status, Infinity);
-    player.addEventListener("change", () => this.keep(player.runs[0].asked.answer));
+    player.addEventListener("change", () => {
+      this.keep(player.runs[0].asked.answer);
+      this.#notice(player.runs[0]);
+    });
     if (answer && answer !== IMPOSSIBLE)
       await player.change((await program.call("read", [question, answer, { method: "run" }])).question);
+  }
+
+  /** Tells at once if a changed run solves the task. Other runs wait for "Check". @param {Q.Run} run */
+  async #notice(run) {
+    if (run === this.#solution) return;
+    const grade = await program.call("grade", [this.assigned, run.asked.answer]).catch(() => undefined);
+    if (grade?.solved && this.#player?.runs[0] === run) this.#praise(grade);
+  }
+
+  /** @param {Q.Grade} grade */
+  #praise(grade) {
+    const { next, task } = this;
+    const href = toHash([], { chapter: next?.name });
+    const onward = next && element("a", { href }, `Go on with chapter ${next.number}: ${next.title}.`);
+    this.status.tell("good", element("strong", {}, "You did it: "), `${grade.text}. ${task.lesson} `, onward);
   }
 
   /** @param {Q.Timeline} seen */
@@ -108,8 +131,7 @@ export class Task {
     if (isSheet && (answer === IMPOSSIBLE || this.task.seen))
       return this.status.tell("", "Your answer is in the link. Copy it, and hand it in.");
     const grade = await this.status.call("grade", [this.assigned, answer]);
-    if (grade?.solved)
-      this.status.tell("good", element("strong", {}, "Solved: "), `${grade.text}. ${this.task.lesson}`);
+    if (grade?.solved) this.#praise(grade);
     else if (grade) this.status.tell("bad", element("strong", {}, "Not yet: "), `${grade.text}.`);
   }
 
@@ -119,16 +141,11 @@ export class Task {
     if (this.task.seen) {
       this.page.querySelector(".stage")?.remove();
       stage(this.page, new Player(runs, this.names, { generic: true }, this.task), this.status);
-    } else if (runs.length > 0) this.#player?.show(runs[0]);
+    } else if (runs.length > 0) this.#player?.show((this.#solution = runs[0]));
     this.status.tell("good", `${text?.replace(/\s+/g, " ")}\n${this.task.lesson}`);
   }
 
   async #copy() {
-    try {
-      await navigator.clipboard.writeText(location.href);
-      this.status.tell("", "The link with your answer is copied.");
-    } catch {
-      this.status.tell("", "Copy this link: ", element("code", {}, location.href));
-    }
+    this.status.tell("", ...(await copyLink()));
   }
 }

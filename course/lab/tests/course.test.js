@@ -46,6 +46,10 @@ test("the rules that a scene names exist, and in a story one of them has fired",
   }
 });
 
+test("each question of a page names the requirement that it attacks", () => {
+  for (const { challenge, text } of scenes.filter((it) => it.challenge)) assert.ok(challenge.check.require, text);
+});
+
 test("a requirement is named by the scene that teaches it", () => {
   for (const { text, teaches } of scenes)
     for (const name of teaches) assert.match(text, new RegExp(name.replaceAll("-", "[- ]"), "i"));

@@ -59,7 +59,7 @@ async function solve(steps) {
 
 async function check(button = "Check") {
   await click(button);
-  await until(".status", /Solved|Not yet|Tick|No answer/);
+  await until(".status", /You did it|Not yet|Tick|No answer/);
   return text(".status");
 }
 
@@ -73,18 +73,18 @@ for (const { hash, exercise } of sample(
     assert.match(await check(), /^(Not yet|Tick)/);
     await solve(steps);
     const button = steps.length > 0 ? "Check" : "It is impossible";
-    assert.match(await check(button), /^Solved/);
+    assert.match(await check(button), /^You did it/);
     assert.match(quorate(["grade", exercise, page.url()]), /1 of 1/);
     await open(new URL(page.url()).hash);
-    assert.match(await check(button), /^Solved/);
+    assert.match(await check(button), /^You did it/);
     await click("Show the solution");
     await page.locator(".status.good").waitFor({ timeout: 120_000 });
-    assert.match(await check(button), /^Solved/);
+    assert.match(await check(button), /^You did it/);
   });
 }
 
 test("a teacher's own exercise can have a crash that reaches some", async () => {
   await open("", await addressOf(fileURLToPath(new URL("crash-reaches-some.toml", import.meta.url))));
   await solve([[1, "p0", "crashes while it sends", { p1: true }]]);
-  assert.match(await check(), /^Solved/);
+  assert.match(await check(), /^You did it/);
 });

@@ -10,6 +10,7 @@ guard();
 
 for (const [width, height, least] of [
   [1920, 1080, 23.95],
+  [1366, 768, 15.95],
   [390, 844, 10],
 ]) {
   for (const { name } of sample(chapters, 1)) {

@@ -11,6 +11,7 @@ import {
   change,
   choose,
   click,
+  flaws,
   guard,
   open,
   page,
@@ -47,8 +48,10 @@ test("the first screen has a run that moves, and a dare that can be won", async 
   await page.emulateMedia({ reducedMotion: "reduce" });
   await page.getByText("Take the dare").click();
   await change(/^L2 to L1/, "is a lie: retreat");
-  await click("Check");
-  await until(".status", /^Solved/);
+  await until(".status", /^You did it/);
+  assert.doesNotMatch(await text(".view"), /Not promised/);
+  await page.getByRole("link", { name: /^Go on with chapter 10/ }).click();
+  await until("#title", "Three are too few");
 });
 
 test("the keys lead through the slides to their end", async () => {
@@ -95,7 +98,7 @@ test("a link that cannot be read is refused", async () => {
 
 test("the two blocks of a lying leader stay in sight", async () => {
   await open("#chapter=simplex&scene=4");
-  assert.match(await text(".view"), /blocksgenesis ←A.*blocksgenesis ←B/);
+  assert.match(await text(".view"), /blocksgenesisA: .*blocksgenesisB: /);
 });
 
 test("an inconclusive run does not look like a good one", async () => {
@@ -169,10 +172,16 @@ test("a moved threshold and a raised f are not hidden by the bounds of the chapt
   await until(".threshold", "at least 1");
   await click("Break it");
   await until(".status", /^It breaks/);
+  await open("#chapter=chance");
+  await page.getByRole("slider", { name: "decide" }).fill("3");
+  await until(".target", "termination");
+  await click("Break it");
+  await until(".status", /^It breaks: the run below violates termination/);
+  assert.ok(page.url().length < 600, page.url());
   await open("#chapter=paxos&scene=2");
   await change("p1", "crashes");
   await click("Break it");
-  await until(".status", /^It breaks.*f = 2/);
+  await until(".status", /^It breaks[^]*f = 2/);
 });
 
 test("a crash is removed with its restart", async () => {
@@ -194,7 +203,7 @@ test("a known error breaks on the page of another", async () => {
   await choose("Instead: takes the value of the smallest ballot reported");
   await page.getByLabel("it breaks").click();
   await click("Break it");
-  await until(".status", /^It breaks\. You were right\./);
+  await until(".status", /^It breaks: .*You were right/);
 });
 
 // Nobody learns the first value, so the run keeps agreement. The page was once green.
@@ -204,6 +213,61 @@ test("a run that chooses two values is red", async () => {
   await choose("Instead: asks all to accept its own value, whatever was reported");
   await until(".view", "✗ one-value-chosen is violated");
   assert.equal(await page.locator(".view .bad.violation").count(), 1);
+  assert.match(await text(".view"), /Chosen at 15 ms:0 in ballot 1\.0.*Chosen at 45 ms:1 in ballot 1\.2/);
+});
+
+test("the moment at which a value is chosen is drawn, before anybody knows it", async () => {
+  await open("#chapter=paxos&scene=2");
+  assert.match(
+    await text(".view"),
+    /Chosen at 15 ms:0 in ballot 1\.0\.p0, p1 have accepted it, but nobody has decided/,
+  );
+  await click("Space-time");
+  assert.match(await text(".view"), /0is chosen/);
+  await seek(10);
+  assert.match(await text(".view"), /No value is chosen yet/);
+});
+
+// This page once answered the right prediction with a proof of safety, and "You predicted otherwise".
+test("the page on the duel of Paxos attacks termination", async () => {
+  await open("#chapter=paxos&scene=6");
+  assert.equal(await text(".target"), "Can a run violate termination?");
+  await page.getByLabel("it breaks").click();
+  await click("Break it");
+  await until(".status", /^It breaks: the run below violates termination.*You were right/);
+  assert.match(await text(".view"), /No value is chosen yet.*random choices are left to chance/);
+});
+
+test("Raft without its vote restriction loses a committed entry", async () => {
+  await open("#chapter=raft&scene=1");
+  await click(/^5.2 vote/);
+  await choose("Instead: votes without comparing the candidate's log with its own");
+  assert.equal(await text(".target"), "Can a run violate leader-completeness?");
+  await click("Break it");
+  await until(".view", /leader-completeness is violated.*which was committed/);
+});
+
+test("Ben-Or is proved with a crash, and never decides without its coin", async () => {
+  await open("#chapter=chance&scene=3");
+  await click("Break it");
+  await until(".status", /^Proved within bounds: no run violates agreement .* f = 1, up to round 2\. Details/);
+  await click(/^3c/);
+  await choose("Instead: keeps its own value, and tosses no coin");
+  await until(".view", "✗ termination is violated");
+});
+
+test("a changed run that is too high is made smaller, so that all of it is in sight", async () => {
+  await open("#chapter=raft&scene=3");
+  await change("p1", "crashes");
+  await until(".view", "This run keeps");
+  assert.deepEqual(await page.evaluate(flaws, 9.5), []);
+});
+
+test("a crash beside a traitor has no horns, and a lost bound is named", async () => {
+  await open("#chapter=phase-king&scene=3");
+  await change("p4", "crashes");
+  assert.match(await text(".widened"), /phase-king needs n > 4f, which no longer holds/);
+  assert.match(await text(".view"), /p4crashed/);
 });
 
 test("a scene shows the rules that it needs, and the others on request", async () => {
@@ -263,7 +327,7 @@ const EVENTS = {
   "delay-bound": [PAXOS, RUN, "assumes a bound on delays"],
   slow: [PAXOS, RUN, "has slow messages"],
   loss: [PAXOS, RUN, "loses messages"],
-  duplicate: [PAXOS, RUN, "repeats messages"],
+  duplicate: [PAXOS, RUN, "duplicates messages"],
   "crash-loss": [PAXOS, RUN, "loses messages in a crash"],
   gst: [PAXOS, RUN, "becomes timely (GST)"],
   cycle: [`${PAXOS}+--until+20ms`, RUN, "repeats for ever"],
@@ -313,10 +377,10 @@ test("no label covers another in the space-time view", async () => {
 test("a proof says whether it has bounds", async () => {
   await open("#run+flood-set");
   await click("Break it");
-  await until(".status", /^Proved for the model below/);
+  await until(".status", /^Proved: no run violates agreement, validity-proposed or termination, with n = 3/);
   await open("#run+reliable");
   await click("Break it");
-  await until(".status", /^Proved, but only within the bounds below/);
+  await until(".status", /^Proved within bounds: .* for the inputs 1,-,-\./);
 });
 
 test("the rule that fires is lit, and a run plays to its end", async () => {
@@ -331,14 +395,14 @@ test("the rule that fires is lit, and a run plays to its end", async () => {
 
 test("a rule is switched off, and a threshold is moved", async () => {
   await open("#chapter=phase-king&scene=1");
-  await click(/^5 else/);
+  await click(/^5 If/);
   await choose("Switch it off");
   await click("Break it");
-  await until(".status", /It breaks.*without-5/);
-  await click(/^5 else/);
+  await until(".status", /It breaks[^]*without-5/);
+  await click(/^5 If/);
   await choose("Restore all rules");
   for (const [votes, answer] of [
-    [5, /It breaks.*violated: .*\) with keep = 5[^]*keep=5/],
+    [5, /It breaks[^]*violated: .*\) with keep = 5[^]*keep=5/],
     [4, /Proved[^]*keep=4/],
   ]) {
     const slider = page.getByRole("slider", { name: "keep" });
@@ -354,7 +418,7 @@ test("a search has the faults of the run on the screen", async () => {
   await open("#chapter=flipped-bits&scene=1");
   await click("Break it");
   await until(".status", /It breaks[^]*flip/);
-  assert.match(await text(".status summary"), /^violated: .*\(om, n = 4, f = 1\), which is not promised here$/);
+  assert.match(await text(".status"), /^It breaks: the run below violates ic\d, which is not promised here\./);
   await open("#run+flood-set+-n+3+-f+1+--inputs+1,1,1");
   await change("p0 to p1, round 1: 1", "is a lie: 0");
   await click("Break it");
@@ -392,9 +456,9 @@ test("a student asks whether something can happen", async () => {
   await page.getByLabel("and later there").click();
   await page.getByLabel("then", { exact: true }).selectOption("x has 1");
   await click("Apply");
-  await until(".status", "Yes, it can.");
+  await until(".status", "Yes, it can:");
   await until(".view", "It has happened: x has 0 then x has 1");
-  assert.equal(await text(".status summary"), "How the run was found");
+  assert.doesNotMatch(await page.locator(".status").innerText(), /violated/);
 });
 
 test("a search can be stopped, and the next one answers", async () => {
@@ -405,7 +469,7 @@ test("a search can be stopped, and the next one answers", async () => {
   assert.match(await text(".status"), /^proved/);
 });
 
-test("a published error is shown as published and as repaired", async () => {
+test("a published bug is shown as published and as repaired", async () => {
   for (const [link, verdict] of [
     [/as published/, /^violated/],
     [/as repaired/, /^proved/],

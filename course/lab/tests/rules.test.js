@@ -10,14 +10,18 @@ const scenes = chapters
   .filter((it) => it.run && !it.beside && !it.generic);
 const runs = scenes.flatMap(runsOf);
 const distinct = (all, keyOf) => [...new Map(all.map((it) => [JSON.stringify(keyOf(it)), it])).values()];
+/** The length of a link that still fits a message, and that every browser takes. */
+const LINK_MAX = 2000;
 const hasOption = /\s--?[a-z]+(-[a-z]+)*(\s|$)/;
 
-for (const { check } of sample(
+for (const { check, algorithm } of sample(
   distinct(runs, (it) => it.check),
   3,
 )) {
   test(`"Break it" has an answer for ${JSON.stringify(check)}`, () => {
-    const { outcome, headline, details } = call({ break: check });
+    const { outcome, headline, details, requirements } = call({ break: check });
+    const attacked = check.require ?? algorithm.attacks;
+    assert.ok(attacked.length === 0 || requirements.every((it) => attacked.includes(it)), `${requirements}`);
     assert.match(outcome, /^(proved|violated|no-violation)$/);
     assert.doesNotMatch([headline, ...details].join("\n"), /cut short|time was up/);
     assert.doesNotMatch([headline, ...details].join("\n"), hasOption);
@@ -33,8 +37,11 @@ const offered = runs.flatMap(({ check, algorithm }) =>
 const errors = distinct(offered, ({ protocol, mutant, n, f, set }) => [protocol, mutant, n, f, set?.keep]);
 for (const check of sample(errors, 6)) {
   test(`${check.protocol} with ${check.mutant} breaks, from n = ${check.n} and f = ${check.f}`, () => {
-    const { outcome, headline, details, run } = call({ break: check });
+    const { outcome, headline, details, run, requirements } = call({ break: check });
     assert.equal(outcome, "violated", headline);
+    assert.deepEqual(requirements, call({ change: { ...check, method: "run" } }).algorithm.attacks);
+    // The link to a run without termination once had 326,179 characters.
+    assert.ok(run.asked.answer.length < LINK_MAX, `${run.asked.answer.length} characters`);
     assert.equal(run.asked.question.mutant, check.mutant);
     // The run must show the error. Shrinking once made a partition last for ever, which stops correct rules too.
     assert.ok(

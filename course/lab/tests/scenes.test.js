@@ -73,8 +73,7 @@ for (const { hash, scene, chapter } of sample(shard(pages), 10)) {
     await page.locator(".ask .main").click();
     await until(".status", /You (were|predicted)|No answer|Nothing was/);
     const status = await text(".status");
-    const summary = status.startsWith("Yes, it can.") ? "How the run was found" : "";
-    assert.ok(status.includes(`You were right. ${reason}${summary}${verdict}`), status);
+    assert.ok(status.includes(`${reason}You were right Details${verdict}`), status);
     assert.equal(
       await page.locator(".view :is(.violation, .excused, .reached)").count(),
       Number(verdict === "violated"),

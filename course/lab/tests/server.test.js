@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { serve } from "../native.js";
-import { click, errors, folder, guard, open, page, text, until } from "./browser.js";
+import { change, choose, click, errors, folder, guard, open, page, text, until } from "./browser.js";
 
 guard();
 
@@ -73,6 +73,41 @@ test("only the server's own page is answered", async () => {
   assert.equal((await send(url, { origin, "transfer-encoding": "chunked" }, call)).status, 411);
   assert.equal((await send(url, { origin }, call.padEnd(1 << 20))).status, 200);
   assert.equal((await send(url, { origin }, call.padEnd((1 << 20) + 1))).status, 413);
+});
+
+test("a link to a changed run is short, has no secret, and opens in another lab", async () => {
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  await open("#chapter=paxos&scene=1");
+  await change("p1", "crashes");
+  await page.waitForURL(/answer=--crash/);
+  await click("This run…");
+  await choose("Copy its link");
+  await until(".status", "The link is copied");
+  const link = await page.evaluate(() => navigator.clipboard.readText());
+  assert.match(link, /^http:\/\/127\.0\.0\.1:7867\/#chapter=paxos&scene=1&answer=--crash\+p1@\w+$/);
+
+  // Only one lab of this machine can have the usual port.
+  const { url } = await serve(link);
+  const { origin, hash } = new URL(url);
+  assert.equal(hash, new URL(link).hash);
+  await page.goto(`${origin}/${hash}`);
+  assert.match(await text("body"), /^First open the address/);
+  for (const address of [url, `${origin}/${hash}`, `${origin}/${"0".repeat(32)}/${hash}`]) {
+    await page.goto("about:blank");
+    await page.goto(address, { waitUntil: "commit" });
+    await until(".view", "p1crashed");
+  }
+  assert.deepEqual(
+    errors.splice(0).filter((error) => !error.includes("403")),
+    [],
+  );
+});
+
+test("the answer to a link does not give the secret away", async () => {
+  const { origin, pathname } = new URL((await serve()).url);
+  const { status, body } = await send(`${origin}/`, { accept: "text/html" });
+  assert.equal(status, 403);
+  assert.ok(!body.includes(pathname.slice(1, -1)));
 });
 
 test("a link cannot name a file", async () => {

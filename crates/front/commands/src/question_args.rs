@@ -40,7 +40,14 @@ impl QuestionArgs {
         refuse_other_file(catalogue, &self.words[0])?;
         let (question, chapter) =
             vocabulary::question(catalogue, method, &self.words, self.entries.clone())?;
-        if let Some(Chapter { number, title, .. }) = chapter {
+        // With another size, the chapter may teach the opposite of the answer: three generals fail,
+        // but their name leads to "Four generals are enough".
+        let is_resized = |chapter: &&Chapter| {
+            question.group.n.is_some()
+                && ![chapter.run.group.n, chapter.check.group.n].contains(&question.group.n)
+        };
+        if let Some(Chapter { number, title, .. }) = chapter.filter(|chapter| !is_resized(chapter))
+        {
             let command = question.bare().command();
             let _ = writeln!(
                 std::io::stderr(),

@@ -4,6 +4,7 @@
 
 use quorate::Verdict;
 use quorate::experiment::Required;
+use quorate::script::Event;
 use quorate::verdict::Note;
 use quorate_kernel::{Claim, Group, Links, Timing};
 use quorate_trace::{EventKind, Fault, LossCause, Trace};
@@ -37,16 +38,19 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
     let is_cut = note(|note| matches!(note, Note::LastingPartition)).is_some();
     let restarts = happens(|kind| matches!(kind, EventKind::Restart { .. }));
     let forgets = happens(|kind| matches!(kind, EventKind::Crash { forgotten: 1.., .. }));
+    let is_scripted = subject.question.script.events.contains(&Event::FirstChoices(true))
+        && happens(|kind| matches!(kind, EventKind::Choose { .. }));
     // Any of them may be the cause, so all that the run breaks are named.
     let assumptions = [
         (is_cut && required.class.is_liveness(), "every partition heals"),
         (
             is_lossy && no_claim(&|claim| claim.links == Links::Lossy),
-            "no message is lost or repeated",
+            "no message is lost or duplicated",
         ),
         (no_claim(&|claim| claim.timing >= timing), timely),
         (restarts && no_claim(&|claim| claim.restarts), "no process restarts"),
         (subject.flips > 0, "no bit flips"),
+        (is_scripted && required.class.is_liveness(), "its random choices are left to chance"),
         (forgets, "a disk keeps what was written"),
     ];
     let broken = Vec::from_iter(assumptions.iter().filter(|it| it.0).map(|it| it.1));

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use quorate::experiment::NEVER;
 use quorate::script::{Message, Which};
-use quorate_trace::drawing::{Figure, Label};
+use quorate_trace::drawing::{Figure, Label, Span};
 use quorate_trace::{Event, EventKind, Fault, Outcome, RequirementVerdict, Trace};
 use serde::Serialize;
 
@@ -16,6 +16,8 @@ const EVENTS_MAX: usize = 10_000;
 const LONG_RUN_EVENTS: usize = 1_000;
 /// The number of events that show how a long run makes no progress.
 const STUCK_EVENTS: usize = 100;
+/// The name of the text in which an acceptor of Paxos draws its vote: a value and a ballot.
+const VOTE: &str = "(vote)";
 
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -36,7 +38,20 @@ pub(crate) struct Timeline {
     protection: String,
     transfers: Vec<Transfer>,
     changes: Vec<Change>,
+    /// The values that are chosen, in the order of time. It is `None` if nobody votes in the run.
+    chosen: Option<Vec<Chosen>>,
     requirements: Vec<Requirement>,
+}
+
+/// The moment at which a majority has first accepted a value in one ballot.
+#[derive(Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct Chosen {
+    at: u64,
+    /// The value with its ballot.
+    #[cfg_attr(test, ts(type = "Span[]"))]
+    label: Label,
+    voters: Vec<u16>,
 }
 
 /// A message, and what has become of it.
@@ -186,6 +201,7 @@ impl Timeline {
             protection: header.model.protection.clone(),
             transfers: transfers(events),
             changes: events.iter().filter(|event| event.copy == 0).flat_map(changes).collect(),
+            chosen: chosen(events, header.n, &faulty(&[Fault::Traitor])),
             requirements: requirements.collect(),
         }
     }
@@ -206,6 +222,7 @@ impl Timeline {
     /// Leaves only what some processes have received, with no sign of who has lied.
     pub(crate) fn seen_by(mut self, observers: &[u16]) -> Self {
         (self.traitors, self.faulty, self.changes, self.requirements) = Default::default();
+        self.chosen = None;
         self.transfers.retain_mut(|transfer| {
             (transfer.lie, transfer.flipped) = (false, false);
             observers.contains(&transfer.message.to) && matches!(transfer.fate, Fate::Received)
@@ -226,6 +243,35 @@ impl Timeline {
 
 fn moment(event: &Event) -> u64 {
     event.at.unwrap_or(event.round.into())
+}
+
+/// Counts the votes of a run as the requirement `one-value-chosen` does: a vote counts for ever,
+/// even if its acceptor crashes or votes again, and that of a traitor does not count.
+fn chosen(events: &[Event], n: u16, traitors: &[u16]) -> Option<Vec<Chosen>> {
+    let value = |label: &Label| label.iter().find(|span| matches!(span, Span::Value(_))).cloned();
+    let mut tallies: Vec<(&Label, Vec<u16>)> = Vec::new();
+    let mut chosen: Vec<Chosen> = Vec::new();
+
+    for event in events.iter().filter(|event| !traitors.contains(&event.process)) {
+        for (name, figure) in &event.drawing.figures {
+            let (VOTE, Figure::Text { label }) = (name.as_str(), figure) else { continue };
+            let index = tallies.iter().position(|(vote, _)| *vote == label).unwrap_or_else(|| {
+                tallies.push((label, Vec::new()));
+                tallies.len() - 1
+            });
+            let voters = &mut tallies[index].1;
+            if let Err(place) = voters.binary_search(&event.process) {
+                voters.insert(place, event.process);
+            }
+
+            let is_new = chosen.iter().all(|earlier| value(&earlier.label) != value(label));
+            if 2 * voters.len() > usize::from(n) && is_new {
+                let (label, voters) = (label.clone(), voters.clone());
+                chosen.push(Chosen { at: moment(event), label, voters });
+            }
+        }
+    }
+    (!tallies.is_empty()).then_some(chosen)
 }
 
 /// Returns how many events of a long run show its violation. For safety they end with the

@@ -28,7 +28,7 @@ pub(crate) fn heading(header: &Header) -> String {
         (others, false) => format!("{others} faults"),
         (others, true) => format!("{others} faults, lossy links"),
     };
-    let Header { n, f, .. } = header;
+    let (size, f) = (size(header), header.f);
     let settings: Vec<String> =
         header.settings.iter().map(|(key, value)| format!("{key} = {value}")).collect();
     let settings = match settings.is_empty() {
@@ -44,7 +44,31 @@ pub(crate) fn heading(header: &Header) -> String {
         None => String::new(),
     };
     let name = format!("{}{mutant}", header.protocol);
-    format!("{name}{settings}: n = {n}, f = {f}, {timing}, {faults}{signed}")
+    format!("{name}{settings}: {size}, f = {f}, {timing}, {faults}{signed}")
+}
+
+/// Says how many processes a run has: `n = 3`, or with roles `2 × writer, catalog`.
+fn size(header: &Header) -> String {
+    let total: u64 = header.roles.iter().map(|role| u64::from(role.count)).sum();
+    if total != u64::from(header.n) || header.roles.is_empty() {
+        return format!("n = {}", header.n);
+    }
+
+    let (mut first, mut roles) = (0, Vec::new());
+    for role in header.roles.iter().filter(|role| role.count > 0) {
+        let name = header.name(first);
+        // Several processes of a role have its name with their numbers, unless a user has named them.
+        let stem = name.strip_suffix('0').filter(|stem| {
+            (0..role.count).all(|index| header.name(first + index) == format!("{stem}{index}"))
+        });
+        roles.push(match stem {
+            _ if role.count == 1 => name.clone(),
+            Some("p") | None => format!("{} processes", role.count),
+            Some(stem) => format!("{} × {stem}", role.count),
+        });
+        first += role.count;
+    }
+    roles.join(", ")
 }
 
 /// Returns the cost of a run in one line: messages, bits, and rounds or time.

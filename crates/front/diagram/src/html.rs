@@ -1,14 +1,20 @@
 //! Renders a run as a self-contained HTML page that steps through its events.
 
+use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_trace::Trace;
+use quorate_trace::drawing::{CODE, Figure, Span};
 
 use crate::svg_writer::escape;
 use crate::trace_index::TraceIndex;
 use crate::{describe, svg, text_fit};
+
+/// The name of the [`Figure::Text`] that says where the handlers of a process wait after a step,
+/// and which variables they keep. It lasts until the next such figure, or until a crash.
+pub const WAITING: &str = "(waiting)";
 
 const PAGE: &str = include_str!("page/page.html");
 /// The style sheet that defines the named colours of the light and dark themes.
@@ -73,12 +79,34 @@ pub fn fill_template(page: &str, parts: &[(&str, String)]) -> String {
     out
 }
 
-/// Returns the trace and the descriptions of its events as JSON, escaped for embedding in a
-/// `script` element.
+/// Returns the text of each figure with this name, by the position of its event. The text of a
+/// figure that is removed is empty.
+fn texts_of(trace: &Trace, name: &str) -> BTreeMap<usize, String> {
+    let words = |span: &Span| match span {
+        Span::Text(words) => words.clone(),
+        Span::Value(value) => {
+            trace.header.values.get(usize::from(*value)).cloned().unwrap_or_default()
+        }
+    };
+
+    let mut texts = BTreeMap::new();
+    for (at, event) in trace.events.iter().enumerate() {
+        for (_, figure) in event.drawing.figures.iter().filter(|(own, _)| own == name) {
+            let label = if let Figure::Text { label } = figure { &label[..] } else { &[] };
+            texts.insert(at, label.iter().map(words).collect());
+        }
+    }
+    texts
+}
+
+/// Returns the trace, the descriptions of its events and their lines of code as JSON, escaped for
+/// embedding in a `script` element.
 fn data(trace: &Trace, words: &[String]) -> String {
+    let [code, waiting] = [CODE, WAITING].map(|name| serde_json::json!(texts_of(trace, name)));
     let trace = serde_json::to_string(trace).unwrap_or_else(|_| String::from("null"));
     let words = serde_json::to_string(&words).unwrap_or_else(|_| String::from("[]"));
-    let json = format!("{{\"trace\":{trace},\"words\":{words}}}");
+    let json =
+        format!("{{\"trace\":{trace},\"words\":{words},\"code\":{code},\"waiting\":{waiting}}}");
     let mut out = String::with_capacity(json.len());
     for mark in json.chars() {
         match mark {

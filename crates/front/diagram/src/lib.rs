@@ -67,7 +67,7 @@ pub use crate::formats::mermaid::mermaid;
 pub use crate::formats::shiviz::shiviz;
 pub use code_listing::{ShownPredicate, code_listing};
 pub use dependency_cycle::{CycleTransaction, DependencyArrow, cycle_svg};
-pub use html::{fill_template, html};
+pub use html::{WAITING, fill_template, html};
 pub use intervals::{OperationInterval, intervals_svg};
 pub use listing::{listing, listing_svg};
 pub use svg::svg;

@@ -26,6 +26,7 @@ mod snapshots;
 mod symbols;
 mod timed;
 mod verdict;
+mod wires;
 
 pub use abridged::{counterexample, overview};
 
@@ -135,6 +136,10 @@ struct TextDiagram<'a, 'b> {
     legend_entries: BTreeMap<usize, (String, &'static str)>,
     /// Whether a violation is named beside the outputs that show it.
     marks_outputs: bool,
+    /// The positions of the messages that will get a wire, and have not left yet.
+    overtaken: BTreeSet<usize>,
+    /// The column of each wire that is under way, by the position of its message.
+    wires: BTreeMap<usize, usize>,
     lines: Vec<StyledLine>,
 }
 
@@ -151,6 +156,8 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
             time_label: String::new(),
             legend_entries: BTreeMap::new(),
             marks_outputs: true,
+            overtaken: BTreeSet::new(),
+            wires: BTreeMap::new(),
             lines: Vec::new(),
         }
     }
@@ -221,6 +228,7 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
             }
         }
         self.draw_bars(&mut line);
+        self.draw_wires(&mut line);
         line
     }
 

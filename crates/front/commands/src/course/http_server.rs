@@ -3,6 +3,10 @@
 //! It has one path, which is a random token: `GET` returns the page, and `POST` makes a call. The
 //! token keeps out other users of the machine. Other web sites do not know it either, and are also
 //! refused by their `Origin`, or by their `Host` if they rebind a name to this address.
+//!
+//! A link from somebody else's lab lacks the token. It gets a refusal with a script, which goes on
+//! to the path that the page has left in this browser's storage. So a link works in a browser that
+//! has opened the printed address, and tells no other client anything.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -20,6 +24,15 @@ const CALL_BYTES_MAX: u64 = 1 << 20;
 /// The read and write timeout of a connection.
 const IO_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The answer to a link without the token. `main.js` of the lab stores the path that it reads.
+const FORWARD: &str = r#"<!doctype html><title>Quorate lab</title>
+<p>First open the address that <code>quorate lab</code> has printed, and then this link again.</p>
+<script>
+const path = localStorage.getItem("lab");
+if (/^\/[0-9a-f]{32}\/$/.test(path) && path !== location.pathname) location.replace(path + location.hash);
+</script>
+"#;
+
 /// The HTTP server of `quorate lab`, with the web page that it serves.
 pub(super) struct LabHttpServer {
     /// The address on which it listens, as in a `Host` header.
@@ -33,6 +46,8 @@ pub(super) struct LabHttpServer {
 /// What the head of a request leads to.
 enum Route {
     Page,
+    /// A browser has followed a link that lacks the token.
+    Link,
     /// A call, which follows the head and has this many bytes.
     Call(u64),
     /// An HTTP status, and its reason for the user.
@@ -78,6 +93,7 @@ impl LabHttpServer {
         let head = lines.take_while(|line| !line.as_ref().is_ok_and(String::is_empty));
         match self.route(&head.collect::<io::Result<Vec<_>>>()?) {
             Route::Page => respond(stream, "200 OK", "text/html", &self.page),
+            Route::Link => respond(stream, "403 Forbidden", "text/html", FORWARD),
             Route::Call(length) => {
                 let mut call = Vec::new();
                 reader.take(length).read_to_end(&mut call)?;
@@ -108,6 +124,10 @@ impl LabHttpServer {
         let is_our_origin =
             header("origin").map_or(method == "GET", |origin| origin == format!("http://{host}"));
         let has_token = bool::from(path.as_bytes().ct_eq(self.path.as_bytes()));
+        let wants_page = header("accept").is_some_and(|kinds| kinds.contains("text/html"));
+        if is_our_host && is_our_origin && !has_token && method == "GET" && wants_page {
+            return Route::Link;
+        }
         if !(is_our_host && is_our_origin && has_token) {
             return Route::Refusal(
                 "403 Forbidden",

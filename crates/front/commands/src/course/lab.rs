@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use quorate_course::exercise::Exercise;
-use quorate_course::lab::page::{Audience, Page};
+use quorate_course::lab::page::{Audience, PORT, Page};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::file_io;
 use quorate_terminal::output::print;
@@ -18,10 +18,11 @@ use crate::interpreter::Protocols;
 /// The options of the `lab` command, which serves or exports a web page for exploring runs.
 #[derive(Args, Debug)]
 pub(crate) struct LabArgs {
-    /// What to open: a chapter, an exercise, or an exercise file [default: the course]
-    #[arg(value_name = "NAME|FILE")]
+    /// What to open: a chapter, an exercise, an exercise file, or a link from another lab
+    /// [default: the course]
+    #[arg(value_name = "NAME|FILE|LINK")]
     subject: Vec<String>,
-    /// The port on this machine [default: any free one]
+    /// The port on this machine [default: 7867, or any free one if that is taken]
     #[arg(long, value_name = "PORT", conflicts_with_all = ["out", "exercise", "solution"])]
     port: Option<u16>,
     /// Show the chapters as slides, without their exercises
@@ -34,6 +35,7 @@ pub(crate) struct LabArgs {
     ///
     /// The page opens from disk and needs no network. It contains the checker as WebAssembly. A
     /// release has that built in; otherwise QUORATE_LAB_WASM names what `cargo xtask lab` builds.
+    /// Slides need neither: without the checker they play their runs, but cannot change them.
     #[arg(long, value_name = "FILE|FOLDER")]
     out: Option<PathBuf>,
     /// Write the exercise for students: lab.html is a page, sheet.md is text to print
@@ -53,7 +55,12 @@ pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failu
     if args.call {
         return lab_worker::answer_call(catalogue);
     }
-    let (name, student) = (super::name(catalogue, &args.subject), args.student.as_deref());
+    let (subject, fragment) = without_link(&args.subject);
+    if !fragment.is_empty() && [&args.out, &args.exercise, &args.solution] != [&None; 3] {
+        return Err(Failure::usage("a link can only be opened, and not written to a file"));
+    }
+
+    let (name, student) = (super::name(catalogue, subject), args.student.as_deref());
     // A sheet is made of an exercise, which may have the name of its chapter.
     let is_sheet = args.exercise.is_some() || args.solution.is_some();
     let chapter = name.as_ref().filter(|_| !is_sheet).and_then(|it| Some(it.for_lab()?.name));
@@ -93,11 +100,24 @@ pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failu
     let wrote: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
     match wrote.is_empty() {
         true => {
-            serve(page.served(catalogue)?, Workers::new(protocols.python.is_some())?, args.port)?
+            let workers = Workers::new(protocols.python.is_some())?;
+            serve(page.served(catalogue)?, workers, args.port, fragment)?;
         }
         false => print(&format!("wrote {}\n", wrote.join(", ")))?,
     }
     Ok(exit::AS_EXPECTED)
+}
+
+/// Splits off a link at the end of the words. Only its fragment matters, which begins with `#`,
+/// because the rest is the address of somebody else's lab.
+fn without_link(words: &[String]) -> (&[String], &str) {
+    if let [others @ .., last] = words
+        && let Some(start) = last.find('#')
+        && (start == 0 || last.contains("://"))
+    {
+        return (others, &last[start..]);
+    }
+    (words, "")
 }
 
 /// Returns `out` if it names a page. Otherwise it is made as a folder, and gets `index.html`.
@@ -111,15 +131,16 @@ fn page_file(out: &Path) -> Result<PathBuf, Failure> {
     Ok(out.join("index.html"))
 }
 
-fn serve(page: String, workers: Workers, port: Option<u16>) -> Result<(), Failure> {
+fn serve(page: String, workers: Workers, port: Option<u16>, fragment: &str) -> Result<(), Failure> {
     let failed = |error| match port {
         Some(port) => Failure::file(format!("port {port} cannot be used: {error}; take another")),
         None => Failure::file(format!("no port on this machine can be used: {error}")),
     };
-    let listener = TcpListener::bind(("127.0.0.1", port.unwrap_or(0))).map_err(failed)?;
+    let bind = |port: u16| TcpListener::bind(("127.0.0.1", port));
+    let listener = port.map_or_else(|| bind(PORT).or_else(|_| bind(0)), bind).map_err(failed)?;
     let address = listener.local_addr().map_err(failed)?.to_string();
     let server = LabHttpServer::new(address, page, workers)?;
-    print(&format!("the lab is at {} until Ctrl-C\n", server.url()))?;
+    print(&format!("the lab is at {}{fragment} until Ctrl-C\n", server.url()))?;
     server.serve(&listener);
     Ok(())
 }

@@ -76,7 +76,7 @@ impl Erratum {
         let wanted = name.trim().to_lowercase();
         errata().find(|one| one.name == wanted).ok_or_else(|| {
             let near = hint(&wanted, errata().map(|one| &*one.name));
-            Error::question(format!("no error is called {name}{near}; `quorate errata` lists them"))
+            Error::question(format!("no bug is called {name}{near}; `quorate errata` lists them"))
         })
     }
 

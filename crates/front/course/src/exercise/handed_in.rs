@@ -75,11 +75,12 @@ fn check_link(
     exercise.task.check(catalogue, &answer)
 }
 
-/// Returns a field of a link's fragment, percent-decoded.
+/// Returns a field of a link's fragment, percent-decoded. A `+` stands for a space.
 fn field(link: &str, key: &str) -> Option<String> {
     let mut fields = link.split_once('#')?.1.split('&');
     let value = fields.find_map(|field| field.strip_prefix(key)?.strip_prefix('='))?;
-    let decoded = percent_encoding::percent_decode_str(value).decode_utf8_lossy();
+    let value = value.replace('+', " ");
+    let decoded = percent_encoding::percent_decode_str(&value).decode_utf8_lossy();
     Some(decoded.trim().to_owned()).filter(|value| !value.is_empty())
 }
 

@@ -8,6 +8,7 @@ mod changes;
 #[cfg(feature = "lab")]
 pub mod page;
 mod search;
+mod short_script;
 #[cfg(test)]
 mod tests;
 #[cfg(all(test, feature = "lab"))]
@@ -46,7 +47,8 @@ enum Call {
         questions: Vec<Json>,
         widens: bool,
     },
-    /// The verdict of "Break it", for a question about all runs of the model on the screen.
+    /// The verdict of "Break it", for a question about all runs of the model on the screen. It
+    /// attacks the requirements that the question names, or else the usual ones.
     Break(#[serde(deserialize_with = "input::confined")] Question),
     /// The question that a user's input stands for. Each item adds to those before it.
     Read(#[cfg_attr(test, ts(type = "Array<object | string>"))] Vec<Json>),
@@ -82,6 +84,10 @@ struct Answer {
     /// What follows that word in the first line.
     headline: String,
     details: Vec<String>,
+    /// The requirements that have this outcome.
+    requirements: Vec<&'static str>,
+    /// Which runs a proof covers, in words that can follow "no run".
+    scope: String,
     /// Whether a proof has bounds, restrictions or conditions, which the details list.
     is_limited: bool,
     run: Option<Run>,
@@ -125,6 +131,10 @@ struct Written {
 struct Algorithm {
     name: &'static str,
     source: &'static str,
+    /// The resilience bound, such as `n > 4f`, if the group of the run lies beyond it.
+    broken_bound: Option<&'static str>,
+    /// The requirements that "Break it" attacks, unless the page names its own.
+    attacks: Vec<String>,
     /// The id and the text of each rule.
     rules: Vec<(&'static str, &'static str)>,
     mutants: Vec<Mutant>,
@@ -213,8 +223,11 @@ impl Assignment {
 impl Answer {
     fn new(catalogue: &Catalogue, verdict: &Verdict) -> Result<Self> {
         let mut details = details(verdict);
-        let run = Recorded::of(verdict)
-            .and_then(|found| found.map(|run| Run::new(catalogue, &run)).transpose());
+        let drawn = |found: Recorded| match verdict.asked.question.method {
+            Method::Run => Run::new(catalogue, &found),
+            _ => Run::new(catalogue, &short_script::shortened(catalogue, found)),
+        };
+        let run = Recorded::of(verdict).and_then(|found| found.map(drawn).transpose());
         // A search has its verdict even if its run cannot be drawn.
         let run = match run {
             Err(error) if verdict.asked.question.method != Method::Run => {
@@ -224,14 +237,39 @@ impl Answer {
             run => run?,
         };
         let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
+        let outcome = verdict.leading_outcome();
+        let judged = verdict.requirements.iter().filter(|judged| judged.outcome == outcome);
         Ok(Self {
-            outcome: verdict.leading_outcome().word(),
+            outcome: outcome.word(),
+            requirements: judged.map(|judged| judged.required.name).collect(),
+            scope: scope(verdict),
             headline: headline(verdict, run.as_ref()),
             details,
             is_limited: !(bounds.is_empty() && restrictions.is_empty() && only_if.is_empty()),
             run,
         })
     }
+}
+
+/// Says which runs a verdict covers, as in `with n = 3 and f = 1, up to round 2`. The page folds the
+/// details away, so no bound may be missing here.
+fn scope(verdict: &Verdict) -> String {
+    let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
+    let group = verdict.subject().group;
+    let mut parts = vec![format!("with n = {} and f = {}", group.n, group.f)];
+    for (preposition, limits) in [("up to", bounds), ("for", restrictions)] {
+        match &Vec::from_iter(limits.iter().map(ToString::to_string))[..] {
+            [] => {}
+            [only] => parts.push(format!("{preposition} {only}")),
+            [others @ .., last] => {
+                parts.push(format!("{preposition} {} and {last}", others.join(", ")));
+            }
+        }
+    }
+    if !only_if.is_empty() {
+        parts.push("under an assumption that the details name".into());
+    }
+    parts.join(", ")
 }
 
 /// Returns the lines and the notes of a verdict. The page has no command line, so it gets neither
@@ -295,7 +333,11 @@ impl Run {
             text: (!mutant.id.starts_with("without-")).then(|| mutant.text.clone()),
             is_offered: search::is_offered(catalogue, descriptor.name, mutant),
         });
+        let check = all_runs(&experiment);
+        let is_within_bound = (descriptor.bound.admits)(experiment.group);
         let algorithm = Algorithm {
+            broken_bound: (!is_within_bound).then_some(descriptor.bound.text),
+            attacks: search::attacks(catalogue, &experiment, &check),
             name: descriptor.name,
             source: descriptor.source,
             rules: descriptor.rules.iter().map(|rule| (rule.id, rule.text)).collect(),
@@ -305,7 +347,7 @@ impl Run {
         };
         Ok(Self {
             asked: Written::new(question),
-            check: all_runs(&experiment),
+            check,
             timeline: Timeline::new(trace).with_excuses(&excuses(catalogue, &experiment, recorded)),
             algorithm,
         })

@@ -7,6 +7,7 @@ use quorate::{Catalogue, Error, Question, Result};
 use serde::Serialize;
 use serde_json::json;
 
+use super::Answer;
 use super::bundle::bundle;
 use crate::chapter::Chapter;
 use crate::errata::errata;
@@ -21,6 +22,10 @@ const WASM_VARIABLE: &str = "QUORATE_LAB_WASM";
 
 /// The content of the file that this variable named during the build, or nothing.
 const BUILT_IN_WASM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/quorate.wasm.gz"));
+
+/// The port on which `quorate lab` listens if it is free. Because all labs prefer the same port, a
+/// link to one of them also opens in the others.
+pub const PORT: u16 = 7867;
 
 /// The exercise to which the front page dares its reader.
 const DARE: &str = "three-generals";
@@ -63,9 +68,24 @@ pub(super) struct Content {
     /// The name and the problem of each protocol.
     protocols: Vec<(&'static str, &'static str)>,
     examples: Vec<Example>,
+    /// The address with which the links of a served page begin. It has no secret.
+    home: String,
+    /// The answer to each question of the chapters, in slides that have no program.
+    recorded: Option<Vec<(Question, Answer)>>,
 }
 
-/// A scenario or a published error.
+/// What answers the calls of a page.
+#[derive(Clone, Copy)]
+enum Program<'a> {
+    /// The server that the page comes from.
+    Server,
+    /// This gzipped WebAssembly, inside the page.
+    WebAssembly(&'a [u8]),
+    /// The answers that the chapters need, which are inside the page. No run can be changed.
+    Recording,
+}
+
+/// A scenario or a published bug.
 #[derive(Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(super) struct Example {
@@ -102,13 +122,24 @@ pub struct Page<'a> {
 }
 
 impl Page<'_> {
-    /// Returns the static page: one HTML file that has its program inside, as WebAssembly.
+    /// Returns the static page: one HTML file that has its program inside, as WebAssembly. Without
+    /// any WebAssembly, slides have the runs of the chapters in place of the program.
     ///
     /// # Errors
-    /// If there is no WebAssembly, the exercise is invalid, or the page would give its answer to a
-    /// student.
+    /// If another page lacks the WebAssembly, the exercise is invalid, or the page would give its
+    /// answer to a student.
     pub fn standalone(self, catalogue: &Catalogue, audience: Audience) -> Result<String> {
-        self.html(catalogue, audience, Some(&webassembly()?))
+        match webassembly()? {
+            Some(wasm) => self.html(catalogue, audience, Program::WebAssembly(&wasm)),
+            None if self.slides && self.exercise.is_none() => {
+                self.html(catalogue, audience, Program::Recording)
+            }
+            None => Err(Error::question(format!(
+                "a page in a file needs the lab's WebAssembly: run `cargo xtask lab` in Quorate's \
+                 repository, and set {WASM_VARIABLE} to the file quorate.wasm.gz that it writes. \
+                 The slides of the chapters and a sheet that ends in .md need none"
+            ))),
+        }
     }
 
     /// Returns the page that posts each [call](super::call) to its own address.
@@ -116,14 +147,14 @@ impl Page<'_> {
     /// # Errors
     /// If the exercise is invalid.
     pub fn served(self, catalogue: &Catalogue) -> Result<String> {
-        self.html(catalogue, Audience::Anybody, None)
+        self.html(catalogue, Audience::Anybody, Program::Server)
     }
 
     fn html(
         self,
         catalogue: &Catalogue,
         audience: Audience,
-        wasm: Option<&[u8]>,
+        program: Program<'_>,
     ) -> Result<String> {
         let opening = Exercise::open(DARE, None)?.task.run;
         let start = Start {
@@ -149,6 +180,11 @@ impl Page<'_> {
                 .map(|protocol| (protocol.name, protocol.problem))
                 .collect(),
             examples: examples(),
+            home: format!("http://127.0.0.1:{PORT}/"),
+            recorded: match program {
+                Program::Recording => Some(recording(catalogue)?),
+                Program::Server | Program::WebAssembly(_) => None,
+            },
         };
         if let Some(name) = self.exercise {
             let (exercise, text) = (Exercise::open(name, self.student)?, exercise::text(name)?);
@@ -166,15 +202,20 @@ impl Page<'_> {
                 ));
             }
         }
+        let (connect, wasm) = match program {
+            Program::Server => ("'self'", &[][..]),
+            Program::WebAssembly(wasm) => ("'none'", wasm),
+            Program::Recording => ("'none'", &[][..]),
+        };
         let parts = [
-            ("CONNECT", if wasm.is_some() { "'none'" } else { "'self'" }.into()),
+            ("CONNECT", connect.into()),
             ("STYLE", include_str!(concat!(env!("LAB"), "/lab.css")).into()),
             ("START", embedded(&start)),
             ("CARDS", bundle("cards")),
             ("CONTENT", embedded(&content)),
             ("WORKER", bundle("worker")),
             ("MAIN", bundle("main")),
-            ("PROGRAM", STANDARD.encode(wasm.unwrap_or_default())),
+            ("PROGRAM", STANDARD.encode(wasm)),
         ];
         Ok(quorate_diagram::fill_template(
             include_str!(concat!(env!("LAB"), "/index.html")),
@@ -183,23 +224,37 @@ impl Page<'_> {
     }
 }
 
-/// Returns the WebAssembly that the environment names, or else that of this build.
-fn webassembly() -> Result<Vec<u8>> {
+/// Answers each question that the chapters ask: their runs, and what students are to predict.
+fn recording(catalogue: &Catalogue) -> Result<Vec<(Question, Answer)>> {
+    let mut recorded: Vec<(Question, Answer)> = Vec::new();
+    for chapter in Chapter::all() {
+        for scene in chapter.scenes.iter().chain(&chapter.proof.steps).chain(&chapter.experiments) {
+            let challenge = scene.challenge.iter().map(|challenge| &challenge.check);
+            for question in scene.run.iter().chain(&scene.beside).chain(challenge) {
+                // Several scenes show one run, each up to another moment.
+                if recorded.iter().all(|(known, _)| known != question) {
+                    let answer = Answer::new(catalogue, &quorate::ask(catalogue, question)?)?;
+                    recorded.push((question.clone(), answer));
+                }
+            }
+        }
+    }
+    Ok(recorded)
+}
+
+/// Returns the WebAssembly that the environment names, or else that of this build if it has any.
+fn webassembly() -> Result<Option<Vec<u8>>> {
     match std::env::var_os(WASM_VARIABLE).filter(|file| !file.is_empty()) {
         Some(file) => {
             let wrong = |why| Error::File(format!("{WASM_VARIABLE}: {} {why}", file.display()));
             let bytes =
                 std::fs::read(&file).map_err(|why| wrong(format!("cannot be read: {why}")))?;
             match bytes.starts_with(GZIP_MAGIC) {
-                true => Ok(bytes),
+                true => Ok(Some(bytes)),
                 false => Err(wrong("is not the quorate.wasm.gz of `cargo xtask lab`".into())),
             }
         }
-        None if BUILT_IN_WASM.starts_with(GZIP_MAGIC) => Ok(BUILT_IN_WASM.into()),
-        None => Err(Error::question(format!(
-            "a page in a file needs the lab's WebAssembly: run `cargo xtask lab` in Quorate's \
-             repository, and set {WASM_VARIABLE} to the file quorate.wasm.gz that it writes"
-        ))),
+        None => Ok(BUILT_IN_WASM.starts_with(GZIP_MAGIC).then(|| BUILT_IN_WASM.into())),
     }
 }
 

@@ -1,12 +1,15 @@
 //! Chooses the search behind "Break it", and the changed rules that the lab offers.
 //!
-//! Bounds that were made for one error hide another. So a known error is asked with the museum's
+//! The page says which requirements a search attacks before the student predicts its result.
+//!
+//! Bounds that were made for one bug hide another. So a known bug is asked with the museum's
 //! question for it, and a correct protocol with the bounds of `search.toml`.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use quorate::capabilities::Origin;
 use quorate::question::Model;
 use quorate::{Catalogue, Experiment, Method, Question, Result, Verdict};
 use quorate_kernel::MutantInfo;
@@ -21,7 +24,10 @@ const SEARCHED_MAX: u16 = 6;
 /// The number of random runs where a model is not searched whole.
 const SAMPLED_RUNS: u64 = 500;
 
-/// The bounded check of each protocol of the course that needs one.
+/// The requirement that something is decided in the end.
+const LIVENESS: &str = "termination";
+
+/// The requirements to attack in each protocol of the course, and on a network the bounds.
 static QUESTIONS: LazyLock<BTreeMap<String, Question>> =
     LazyLock::new(|| toml::from_str(include_str!("search.toml")).expect("the tests read it"));
 
@@ -30,16 +36,30 @@ pub(super) fn prepare() {
     museum::experiments();
 }
 
-/// Returns the question of the museum that shows a violation by a mutant within seconds.
-fn showing(catalogue: &Catalogue, protocol: &str, mutant: &str) -> Option<Question> {
-    museum::exhibits_in(catalogue, protocol, mutant).iter().find_map(Exhibit::quick_violation)
+/// Returns the entry of `search.toml` for a protocol. A user's protocol has none, whatever its name.
+fn usual_question(catalogue: &Catalogue, protocol: &str) -> Option<&'static Question> {
+    let is_built_in = catalogue.find(protocol)?.capabilities.origin == Origin::Catalogue;
+    QUESTIONS.get(protocol).filter(|_| is_built_in)
+}
+
+/// Returns a question of the museum that shows a violation by a mutant within seconds. If there are
+/// several, it takes one about a `preferred` requirement.
+fn showing(
+    catalogue: &Catalogue,
+    protocol: &str,
+    mutant: &str,
+    preferred: &[String],
+) -> Option<Question> {
+    let mut exhibits = museum::exhibits_in(catalogue, protocol, mutant);
+    exhibits.sort_by_key(|exhibit| !preferred.iter().any(|name| exhibit.violated() == Some(name)));
+    exhibits.iter().find_map(Exhibit::quick_violation)
 }
 
 /// Returns true if "Break it" shows what a mutant breaks. The museum knows nothing of a user's
 /// protocol, whose mutants are all offered.
 pub(super) fn is_offered(catalogue: &Catalogue, protocol: &str, mutant: &MutantInfo) -> bool {
     let is_unknown = museum::exhibits_in(catalogue, protocol, &mutant.id).is_empty();
-    is_unknown || showing(catalogue, protocol, &mutant.id).is_some()
+    is_unknown || showing(catalogue, protocol, &mutant.id, &[]).is_some()
 }
 
 /// Returns the names of the thresholds that a student can move.
@@ -47,45 +67,90 @@ pub(super) fn thresholds(experiment: &Experiment) -> Vec<&'static str> {
     experiment.code.symbolic.iter().flat_map(|code| code.thresholds).copied().collect()
 }
 
+/// Returns the requirements that "Break it" attacks in `shown`, which asks about all runs of the
+/// model on the screen. If the list is empty, it attacks all that the protocol promises there.
+pub(super) fn attacks(
+    catalogue: &Catalogue,
+    experiment: &Experiment,
+    shown: &Question,
+) -> Vec<String> {
+    let name = experiment.descriptor.name;
+    let usual = usual_question(catalogue, name);
+    let mut attacks = usual.map_or_else(Vec::new, |usual| usual.subject.require.clone());
+
+    if let Some(mutant) = &experiment.mutant
+        && let Some(known_bug) = showing(catalogue, name, &mutant.id, &attacks)
+    {
+        return known_bug.subject.require;
+    }
+
+    // The usual search on a network is about safety. A higher threshold, or more faults, keep
+    // safety and stop all progress.
+    let is_changed = usual.is_some_and(|usual| differs(experiment, shown, usual));
+    let has_termination = experiment.descriptor.claims.iter().any(|it| it.requirement == LIVENESS);
+    let is_attacked = attacks.iter().any(|name| name == LIVENESS);
+    if experiment.network.is_some() && is_changed && has_termination && !is_attacked {
+        attacks.push(LIVENESS.into());
+    }
+    attacks
+}
+
+/// Returns true if `shown` has other thresholds or faults than those that `usual` was made for.
+fn differs(experiment: &Experiment, shown: &Question, usual: &Question) -> bool {
+    let names = thresholds(experiment);
+    shown.subject.set.keys().any(|key| names.contains(&key.as_str()))
+        || shown.group != usual.group
+        || shown.model != Model::default()
+}
+
 /// Looks for a violation by the protocol of `shown`, which asks about all runs of the model on the
-/// screen.
+/// screen. If `shown` names no requirement, the search is about those of [`attacks`].
 ///
 /// # Errors
 /// If the question is invalid.
 pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdict> {
     let experiment = Experiment::new(catalogue, shown)?;
     let (name, names) = (experiment.descriptor.name, thresholds(&experiment));
+    let mut shown = shown.clone();
+    if shown.subject.require.is_empty() {
+        shown.subject.require = attacks(catalogue, &experiment, &shown);
+    }
+    let attacked = &shown.subject.require;
+
     let ask = |mut question: Question| {
         let moved = shown.subject.set.iter().filter(|(key, _)| names.contains(&key.as_str()));
         question.subject.set.extend(moved.map(|(key, value)| (key.clone(), value.clone())));
         quorate::ask(catalogue, &question.budget(BUDGET))
     };
     let sample = || ask(shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS));
-    let known_error =
-        experiment.mutant.as_ref().and_then(|mutant| showing(catalogue, name, &mutant.id));
+    let known_bug = (experiment.mutant.as_ref())
+        .and_then(|mutant| showing(catalogue, name, &mutant.id, attacked))
+        .filter(|known| known.subject.require.iter().all(|name| attacked.contains(name)));
+
     if experiment.network.is_none() {
         // Rounds need no bounds, and a run of the group on the screen is the better lesson.
         let is_large = experiment.group.n > SEARCHED_MAX;
         let verdict = if is_large { sample() } else { ask(shown.clone()) }?;
-        return known_error.filter(|_| verdict.violated().is_empty()).map_or(Ok(verdict), ask);
+        return known_bug.filter(|_| verdict.violated().is_empty()).map_or(Ok(verdict), ask);
     }
-    let bounded = QUESTIONS.get(name).cloned().map(|mut bounded| {
-        bounded.subject.mutant.clone_from(&shown.subject.mutant);
-        bounded.protocol(name)
-    });
-    // The bounded question was made for the usual thresholds and faults, and may hide the effect of
-    // others. Random runs of the model on the screen come first.
-    let is_changed = |bounded: &Question| {
-        shown.subject.set.keys().any(|key| names.contains(&key.as_str()))
-            || shown.group != bounded.group
-            || shown.model != Model::default()
-    };
-    if known_error.is_none()
-        && bounded.as_ref().is_some_and(is_changed)
-        && let Ok(verdict) = sample()
-        && !verdict.violated().is_empty()
-    {
-        return Ok(verdict);
+    if let Some(known_bug) = known_bug {
+        return ask(known_bug);
     }
-    ask(known_error.or(bounded).unwrap_or_else(|| shown.clone()))
+    let Some(usual) = usual_question(catalogue, name) else { return ask(shown.clone()) };
+
+    // The bounds suit only the requirements that they were made for.
+    let mut bounded = usual.clone().protocol(name);
+    bounded.subject.mutant.clone_from(&shown.subject.mutant);
+    bounded.subject.require.retain(|name| attacked.contains(name));
+
+    // They may also hide the effect of other thresholds and faults. So random runs of the model on
+    // the screen come first.
+    if differs(&experiment, &shown, usual) || bounded.subject.require.len() < attacked.len() {
+        let sampled = sample();
+        let is_violated = sampled.as_ref().is_ok_and(|verdict| !verdict.violated().is_empty());
+        if is_violated || bounded.subject.require.is_empty() {
+            return sampled;
+        }
+    }
+    ask(bounded)
 }

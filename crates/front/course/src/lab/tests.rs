@@ -118,6 +118,19 @@ fn the_menus_can_break_the_central_rules() {
     }
 }
 
+/// A rule was once a statement and a colon, as in "a message has a later term: store that term".
+#[test]
+fn each_rule_is_written_in_sentences_and_each_condition_has_its_consequence() {
+    for protocol in quorate_built_in::catalogue().descriptors() {
+        for rule in protocol.rules.iter().map(|rule| rule.text) {
+            assert!(rule.starts_with(char::is_uppercase) && rule.ends_with('.'), "{rule}");
+            for sentence in rule.split(". ").filter(|sentence| sentence.starts_with("If ")) {
+                assert!(sentence.contains(", then "), "{sentence}");
+            }
+        }
+    }
+}
+
 /// Switching off the rule `ask` once stopped the timer too, and so the retries of every proposer.
 #[test]
 fn a_link_with_a_generated_mutant_is_refused() {

@@ -38,8 +38,12 @@ pub(super) fn cost(trace: &Trace) -> String {
         Some(at) => format!("done at {}", clock.duration(at)),
         None => format!("not done when the run ended at {}", clock.duration(over)),
     };
-    let (messages, bits) = (counted(closing.messages, "message"), counted(closing.bits, "bit"));
-    format!("{messages}, {bits}, {done}")
+    let messages = counted(closing.messages, "message");
+    // A run with roles is that of a design, whose messages stand for calls of unknown size.
+    if !trace.header.roles.is_empty() {
+        return format!("{messages}, {done}");
+    }
+    format!("{messages}, {}, {done}", counted(closing.bits, "bit"))
 }
 
 /// Describes an event of a timed run in one English sentence.

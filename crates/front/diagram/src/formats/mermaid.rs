@@ -1,5 +1,6 @@
 //! Exports a run as a Mermaid sequence diagram.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -24,11 +25,15 @@ const NOTE_WIDTH: usize = 60;
 /// The background colour of a round's box in the Mermaid diagram, visible on both light and dark
 /// pages.
 const ROUND_BACKGROUND: &str = "rgba(127, 127, 127, 0.12)";
+/// The lifeline on which delayed messages wait.
+const NETWORK: &str = "network";
 
 /// Converts a run to a Mermaid sequence diagram: solid arrows for delivered messages, dashed arrows
 /// with a cross for undelivered ones, a box per round, and the verdict in a final note. Local
-/// states are not shown. In a timed run each arrow is placed at its arrival and labelled with its
-/// send and arrival times. A run too large for Mermaid is truncated, with a note.
+/// states are not shown. A run too large for Mermaid is truncated, with a note.
+///
+/// Mermaid's arrows are horizontal. So if the sender of a message takes another step before that
+/// message arrives, one arrow leads to a lifeline `network`, and a later one from there.
 pub fn mermaid(trace: &Trace) -> String {
     let scene = TraceIndex::new(trace);
     let n = trace.header.n;
@@ -38,13 +43,21 @@ pub fn mermaid(trace: &Trace) -> String {
         n if drawn => format!("p0,p{}", n - 1),
         _ => "run".to_string(),
     };
-    let mut diagram =
-        MermaidWriter { scene: &scene, all_lifelines, out: String::new(), omitted: 0 };
+    let (out, delayed) = (String::new(), timed::delayed_messages(&scene));
+    let mut diagram = MermaidWriter {
+        scene: &scene,
+        all_lifelines,
+        delayed,
+        has_network: false,
+        out,
+        omitted: 0,
+    };
     diagram.line("sequenceDiagram");
     diagram.line(&format!("    title {}", escape(&describe::heading(&trace.header))));
     if drawn {
         diagram.participants();
         if scene.time.is_some() {
+            diagram.network();
             diagram.timed();
         } else {
             [0].iter().chain(&scene.rounds).for_each(|&round| diagram.round(round));
@@ -64,6 +77,10 @@ struct MermaidWriter<'a, 'b> {
     /// The names of the first and the last lifeline, such as `p0,p3`, for a Mermaid note that spans
     /// all processes.
     all_lifelines: String,
+    /// The positions of the messages that are drawn in two parts, by way of the network.
+    delayed: BTreeSet<usize>,
+    /// Whether the lifeline of the network is declared.
+    has_network: bool,
     out: String,
     /// The number of steps left out of the diagram because of Mermaid's limit on the length of its
     /// source.
@@ -91,7 +108,19 @@ impl<'a> MermaidWriter<'a, '_> {
                     )
                 }
             };
+            // The network stands between the callers and the roles that they call.
+            let roles = &self.scene.trace.header.roles;
+            if roles.first().is_some_and(|callers| callers.count == process) {
+                self.network();
+            }
             self.line(&format!("    participant p{process} as {}", escape(&name)));
+        }
+    }
+
+    /// Declares the lifeline of the network, if a message needs it and it is not declared yet.
+    fn network(&mut self) {
+        if !self.delayed.is_empty() && !core::mem::replace(&mut self.has_network, true) {
+            self.line(&format!("    participant {NETWORK}"));
         }
     }
 
@@ -216,7 +245,7 @@ fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for mark in text_fit::one_line(text).chars() {
         match mark {
-            ' ' | ',' | '.' | '(' | ')' | '=' | '-' | '_' | '/' | '→' | '–' | '…' => {
+            ' ' | ',' | '.' | '(' | ')' | '=' | '-' | '_' | '/' | '→' | '–' | '…' | '×' => {
                 out.push(mark)
             }
             mark if mark.is_alphanumeric() => out.push(mark),

@@ -1,7 +1,7 @@
 "use strict";
 // The interactive page of one run. Its only state is the current step, the selected requirement,
 // and the highlighted causal past.
-const { trace, words } = JSON.parse(document.getElementById("data").textContent);
+const { trace, words, code, waiting } = JSON.parse(document.getElementById("data").textContent);
 const events = trace.events;
 const $ = (id) => document.getElementById(id);
 const total = events.length;
@@ -10,6 +10,9 @@ events.forEach((event, at) => { if (!position.has(event.i)) position.set(event.i
 const rules = new Map(trace.header.rules.map((rule) => [rule.id, rule.text]));
 const faults = new Map(trace.header.faulty.map((one) => [one.process, one.kind]));
 const special = trace.header.special;
+const nameOf = (process) => trace.header.names?.[process] ?? `p${process}`;
+// Only a run of Python handlers that wait has a column for that.
+const hasWaits = Object.keys(waiting).length > 0;
 const witnesses = new Set();
 for (const judged of trace.footer.requirements) {
   if (judged.verdict === "violated") {
@@ -60,8 +63,7 @@ function moment(value) {
 function momentOf(at) {
   const { clock, process } = events[at];
   if (!timed || clock === undefined) return moment(when[at]);
-  const name = trace.header.names?.[process] ?? `p${process}`;
-  return `${moment(when[at])} (clock of ${name}: ${span(clock)})`;
+  return `${moment(when[at])} (clock of ${nameOf(process)}: ${span(clock)})`;
 }
 
 // ---- Causal past.
@@ -173,7 +175,18 @@ function detail(at) {
   for (const id of event.rules || []) {
     box.append(element("p", {}, `rule ${id}: ${rules.get(id) || ""}`));
   }
+  const lines = codeOf(at);
+  if (lines) box.append(element("pre", {}, lines));
   if (cone) box.append(element("p", {}, coneSummary()));
+}
+
+// Returns the lines of code of the step that an event belongs to. The step's last event has them.
+function codeOf(at) {
+  const isSameStep = (other) => events[other]?.process === events[at].process && when[other] === when[at];
+  for (let other = at; isSameStep(other); other += 1) {
+    if (other in code) return code[other];
+  }
+  return "";
 }
 
 // Summarises the highlighted causal past: its size, and the faults in it.
@@ -193,17 +206,21 @@ function state() {
   const rows = new Map();
   const count = Math.min(trace.header.n, STATE_ROWS);
   for (let process = 0; process < count; process += 1) {
-    rows.set(process, { given: [], inbox: [], state: [], done: [], down: false });
+    rows.set(process, { given: [], inbox: [], state: [], done: [], waits: "", down: false });
   }
   for (let at = 0; at < step; at += 1) note(rows.get(events[at].process), events[at], at);
   const head = timed
     ? ["process", "given", "last received", "state", "results"]
     : ["process", "given", "received in this round", "state", "decided"];
+  // A design has no results, and needs the room.
+  if (hasWaits && !events.some((it) => ["decide", "output"].includes(it.event))) head.pop();
+  const columns = head.length;
+  if (hasWaits) head.push("waits at, with the variables that it still needs");
   const table = $("state");
   table.replaceChildren(element("tr", {}, ...head.map((it) => element("th", { scope: "col" }, it))));
   const current = step > 0 ? events[step - 1].process : -1;
   for (const [process, row] of rows) {
-    const who = element("td", { class: "who" }, `p${process}`);
+    const who = element("td", { class: "who" }, nameOf(process));
     const roles = [];
     if (special && special.process === process) roles.push(special.part);
     if (faults.has(process)) roles.push(faults.get(process));
@@ -211,13 +228,14 @@ function state() {
     const fields = row.state.map(([name, is]) => `${name} = ${is}`).join(", ");
     const now = row.down ? (timed ? "is down" : "has crashed") : fields;
     const cells = [row.given.join(", "), row.inbox.map(received).join(", "), now, row.done.join(", ")];
-    const tr = element("tr", {}, who, ...cells.map((it) => element("td", {}, it || "-")));
+    const tr = element("tr", {}, who, ...cells.slice(0, columns - 1).map((it) => element("td", {}, it || "-")));
+    if (hasWaits) tr.append(element("td", {}, row.waits ? element("pre", {}, row.waits) : "-"));
     if (process === current) tr.className = "current";
     table.append(tr);
   }
   if (trace.header.n > count) {
-    const rest = `p${count} to p${trace.header.n - 1} are left out`;
-    table.append(element("tr", {}, element("td", { colspan: "5" }, rest)));
+    const rest = `${nameOf(count)} to ${nameOf(trace.header.n - 1)} are left out`;
+    table.append(element("tr", {}, element("td", { colspan: head.length }, rest)));
   }
 }
 
@@ -227,7 +245,8 @@ function note(row, event, at) {
   const add = (texts, text) => { texts.push(text); if (texts.length > 5) texts.splice(0, 1, "…"); };
   if (event.event === "input") add(row.given, event.value);
   if (event.event === "request") add(row.given, event.request);
-  if (event.event === "crash") Object.assign(row, { down: true, state: [] }, timed && { inbox: [] });
+  if (at in waiting) row.waits = waiting[at];
+  if (event.event === "crash") Object.assign(row, { down: true, state: [], waits: "" }, timed && { inbox: [] });
   if (event.event === "restart") row.down = false;
   if (event.event === "decide") add(row.done, timed ? `decides ${event.value}` : event.value);
   if (event.event === "output") add(row.done, event.value);
@@ -241,7 +260,7 @@ function note(row, event, at) {
 function received(event) {
   const sent = events[position.get(event.sent)];
   const lie = sent && isLie(sent) ? " (lie)" : "";
-  return `${(sent && sent.message) || "?"} from p${event.from}${lie}`;
+  return `${(sent && sent.message) || "?"} from ${nameOf(event.from)}${lie}`;
 }
 
 function list() {
@@ -298,7 +317,7 @@ function verdict() {
         button.append(element("span", { class: "witness" }, `event ${i}: ${said}`));
       }
       if (judged.events.length === 0) {
-        button.append(element("span", { class: "witness" }, judged.witnesses.map((p) => `p${p}`).join(", ")));
+        button.append(element("span", { class: "witness" }, judged.witnesses.map(nameOf).join(", ")));
       }
     }
     button.setAttribute("aria-pressed", "false");

@@ -109,8 +109,11 @@ impl<'a, 'b> Excerpt<'a, 'b> {
         diagram.marks_outputs = !is_open;
         diagram.header_rows();
         let (mut last, mut drawn_to, mut acted) = (None, 0, Vec::new());
-        for mut row in rows(self.scene, self.without_repeated_messages(&chosen)) {
+        let rows = rows(self.scene, self.without_repeated_messages(&chosen));
+        diagram.plan_wires(&rows);
+        for mut row in rows {
             let (time, at) = (row.steps[0].time, row.steps[0].events[0].0.max(drawn_to));
+            diagram.begin_wires(&row);
             self.catch_up(&mut diagram, drawn_to..at);
             diagram.marker_rows(last, time, self.clock);
             diagram.begin_row(&row, last, self.clock);

@@ -20,6 +20,7 @@ const fn arrow_style(line: char, [crossing, right, left]: [char; 3], ink: TextSt
 
 pub(super) const LIFELINE: char = '│';
 pub(super) const PAUSED_LIFELINE: char = '╎';
+pub(super) const WIRE: char = '┊';
 pub(super) const PAUSE_BAR: char = '░';
 pub(super) const FLAG_BAR: char = '█';
 pub(super) const DEADLINE_BAR: char = '║';

@@ -1,7 +1,7 @@
 //! Draws the terminal diagram of a timed run, with one row per step and the time at the left.
 //!
 //! A message appears twice: as an annotation on the row of the step that sends it, and as an arrow
-//! between the two lifelines on the row where it arrives.
+//! between the two lifelines on the row where it arrives. A wire may join the two rows.
 
 use alloc::format;
 use alloc::string::{String, ToString};
@@ -104,10 +104,12 @@ impl<'a> TextDiagram<'a, '_> {
         let clock = TimeFormat::from_header(&self.scene.trace.header)
             .for_run_length(self.scene.last_event_time());
         let omitted_rows = self.omitted_rows(&rows);
+        self.plan_wires(&rows);
         let mut last = None;
         for (at, row) in rows.iter().enumerate() {
             let time = row.steps[0].time;
             let drawn = self.lines.len();
+            self.begin_wires(row);
             self.marker_rows(last, time, clock);
             self.begin_row(row, last, clock);
             last = Some(time);
@@ -294,6 +296,7 @@ impl<'a> TextDiagram<'a, '_> {
         let targets = row.steps.iter().map(|step| (step.process, lost)).collect();
         // The label may cover intermediate lifelines, but not the branch to another receiver.
         let fits = self.draw_arrows(&mut line, &message, &targets, &style, |distance| distance);
+        let has_wire = self.end_wire(&mut line, &message);
         self.restore_bars(&mut line, &style);
         for step in row.steps.iter().filter(|_| !lost && !notes.is_empty()) {
             let has_violation = notes.iter().any(|(ink, _)| *ink == TextStyle::Bad);
@@ -322,7 +325,7 @@ impl<'a> TextDiagram<'a, '_> {
         if took > long && !lost {
             let clock = TimeFormat::from_header(&self.scene.trace.header);
             head.push((TextStyle::Faint, format!("sent {} earlier", clock.duration(took))));
-        } else if row.is_overtaken {
+        } else if row.is_overtaken && !has_wire {
             let clock = TimeFormat::from_header(&self.scene.trace.header);
             head.push((
                 TextStyle::Faint,

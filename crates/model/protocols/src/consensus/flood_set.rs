@@ -36,7 +36,8 @@ mutants! {
         it learns", "";
     QUIET_ROUND = "quiet-round" breaks DECIDE: "decides after the first round that brought nothing \
         new, as if nobody could know more", "";
-    WITHOUT_LEARN = "without-2" breaks LEARN: "ignores all values that arrive, and so decides its own value", "";
+    WITHOUT_LEARN = "without-2" breaks LEARN: "ignores all values that arrive, and so decides its \
+        own value", "";
 }
 
 /// FloodSet, as the engines run it.

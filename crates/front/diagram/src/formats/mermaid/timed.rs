@@ -1,17 +1,48 @@
-//! Renders a timed run as a Mermaid sequence diagram, with messages in order of arrival.
+//! Renders a timed run as a Mermaid sequence diagram, with its steps in the order of time.
 
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_trace::{Event, EventKind};
 
-use super::{LABEL_MAX, MermaidWriter, escape, note_over};
+use super::{LABEL_MAX, MermaidWriter, NETWORK, escape, note_over};
 use crate::atomic_steps::{AtomicStep, TimeMarker, steps, time_markers};
 use crate::canvas::TextStyle;
 use crate::describe;
 use crate::text_fit;
 use crate::time_format::TimeFormat;
+use crate::trace_index::{DeliveryOutcome, TraceIndex};
+
+/// Returns the positions of the messages that one arrow cannot show: those whose sender takes
+/// another step before they arrive, and those that are still under way at the end.
+pub(super) fn delayed_messages(scene: &TraceIndex<'_>) -> BTreeSet<usize> {
+    let mut delayed = BTreeSet::new();
+    if scene.time.is_none() {
+        return delayed;
+    }
+
+    let mut last_steps: BTreeMap<u16, usize> = BTreeMap::new();
+    for step in steps(scene) {
+        for &(at, event) in &step.events {
+            if let Some(message) = scene.arriving(event)
+                && message.from != message.to
+                && last_steps.get(&message.from).is_some_and(|last| *last > message.at)
+            {
+                delayed.insert(message.at);
+            }
+            if let Some(message) = scene.message(at, event)
+                && message.from != message.to
+                && message.delivery == DeliveryOutcome::InFlight
+            {
+                delayed.insert(at);
+            }
+        }
+        last_steps.insert(step.process, step.events[0].0);
+    }
+    delayed
+}
 
 impl<'a> MermaidWriter<'a, '_> {
     /// Appends every step of a timed run as an arrow or a note.
@@ -33,6 +64,7 @@ impl<'a> MermaidWriter<'a, '_> {
             if let Some((_, event)) = step.trigger() {
                 self.cause(&step, event);
             }
+            self.departures(&step);
             for (_, event) in step.events.iter().skip(1) {
                 if let EventKind::Lost { .. } = event.kind {
                     let time = self.clock().duration(step.time);
@@ -69,6 +101,18 @@ impl<'a> MermaidWriter<'a, '_> {
         }
     }
 
+    /// Appends an arrow to the network for each delayed message that a step sends.
+    fn departures(&mut self, step: &AtomicStep<'a>) {
+        for &(at, event) in &step.events {
+            let message = self.scene.message(at, event).filter(|_| self.delayed.contains(&at));
+            let Some(message) = message else { continue };
+            let payload = text_fit::truncate(&self.payload_label(&message), LABEL_MAX);
+            let (to, time) = (self.scene.name(message.to), self.clock().duration(step.time));
+            let label = escape(&format!("{payload} to {to} ({time})"));
+            self.line(&format!("    p{}-){NETWORK}: {label}", message.from));
+        }
+    }
+
     /// Appends the arrow of a message that is delivered, duplicated or lost.
     fn message_arrow(&mut self, step: &AtomicStep<'a>, event: &'a Event, time: &str) {
         let Some(message) = self.scene.arriving(event) else {
@@ -87,9 +131,14 @@ impl<'a> MermaidWriter<'a, '_> {
         let mut label = self.payload_label(&message);
         describe::append_remark(&mut label, &remark);
         let start = self.clock().duration(self.scene.when(message.at));
-        let label = format!("{} ({start} → {time})", text_fit::truncate(&label, LABEL_MAX));
-        let (from, to) = (message.from, message.to);
-        self.line(&format!("    p{from}{arrow}p{to}: {}", escape(&label)));
+        let mut label = text_fit::truncate(&label, LABEL_MAX);
+        let mut from = format!("p{}", message.from);
+        if self.delayed.contains(&message.at) {
+            label = format!("{label} from {}", self.scene.name(message.from));
+            from = NETWORK.into();
+        }
+        let label = escape(&format!("{label} ({start} → {time})"));
+        self.line(&format!("    {from}{arrow}p{}: {label}", message.to));
     }
 
     /// Appends notes for the outputs, decisions and faults of a step. Ordinary sends, writes to
