@@ -25,16 +25,16 @@ use quorate::prelude::*;
 use crate::{leader, quorum};
 
 rules! {
-    PROPOSE = "propose": "the leader has a QC of the previous view, or NEW-VIEW of a quorum: it \
-        adds a block to the chain with the highest QC";
-    VOTE = "vote": "a proposal is of this view or a later one: send a vote to the next leader, and \
-        enter its view";
-    CERTIFY = "certify": "a quorum voted for a chain: that is a QC";
-    DECIDE = "commit": "a block has a certified child: decide the chain's value, and show the \
-        proof to all";
-    LEARN_DECISION = "told": "another process proves a decision: decide the same";
-    NEW_VIEW = "new-view": "no proposal in time: enter the next view, and send the highest QC to \
-        its leader";
+    PROPOSE = "propose": "If the leader has a QC of the previous view, or NEW-VIEW from a quorum, \
+        then it adds a block to the chain with the highest QC.";
+    VOTE = "vote": "If a proposal is of this view or a later one, then send a vote to the next \
+        leader, and enter its view.";
+    CERTIFY = "certify": "If a quorum has voted for a chain, then those votes are a QC.";
+    DECIDE = "commit": "If a block has a certified child, then decide the chain's value, and show \
+        the proof to all.";
+    LEARN_DECISION = "told": "If another process proves a decision, then decide the same.";
+    NEW_VIEW = "new-view": "If no proposal arrives in time, then enter the next view, and send the \
+        highest QC to its leader.";
 }
 
 const REPAIRED: Parameter = Parameter {

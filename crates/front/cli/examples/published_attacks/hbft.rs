@@ -27,19 +27,20 @@ use quorate::prelude::*;
 use crate::{leader, quorum};
 
 rules! {
-    PREPARE = "prepare": "the primary proposes: its own value in the first view, later a value \
-        that f+1 of a quorum of reports name, or its own if there is none";
-    COMMIT = "commit": "execute the first proposal of a view speculatively, and send COMMIT for it \
-        to all";
-    ADOPT = "adopt": "f+1 replicas sent COMMIT for a value before any proposal came: treat it as \
-        the proposal";
-    DECIDE = "committed": "a quorum sent COMMIT for a value: decide it, and show the proof to all";
-    LEARN_DECISION = "told": "another replica proves a decision: decide the same";
-    SUSPECT = "suspect": "f+1 replicas sent COMMIT for another value than the executed one: change \
-        view";
-    VIEW_CHANGE = "view-change": "leave the view, at the latest on a timeout, and report to all \
-        the value that was executed last";
-    JOIN = "join": "f+1 replicas have reported for a later view: enter it";
+    PREPARE = "prepare": "In the first view, the primary proposes its own value. Later, if f+1 of \
+        a quorum of reports name a value, then it proposes that value, and otherwise its own.";
+    COMMIT = "commit": "If a proposal is the first of its view, then execute it speculatively, and \
+        send COMMIT for it to all.";
+    ADOPT = "adopt": "If f+1 replicas have sent COMMIT for a value before any proposal came, then \
+        treat that value as the proposal.";
+    DECIDE = "committed": "If a quorum has sent COMMIT for a value, then decide it, and show the \
+        proof to all.";
+    LEARN_DECISION = "told": "If another replica proves a decision, then decide the same.";
+    SUSPECT = "suspect": "If f+1 replicas have sent COMMIT for a value other than the executed \
+        one, then change the view.";
+    VIEW_CHANGE = "view-change": "If you change the view or time out, then leave the view, and \
+        report to all the value that you executed last.";
+    JOIN = "join": "If f+1 replicas have reported for a later view, then enter it.";
 }
 
 /// The time for which a replica waits for a decision in a view, in message delays.

@@ -98,7 +98,7 @@ fn the_lab_has_the_types_of_the_program() {
     let types = declare! {
         script: Event Moment Step Message Which Target Lie Strategy,
         self: Span Figure,
-        timeline: Timeline Transfer Fate Change What Requirement,
+        timeline: Timeline Chosen Transfer Fate Change What Requirement,
         super: Call Assignment Answer Solution Run Written Algorithm Mutant,
         page: Start Card Content Example Audience,
         chapter: Chapter Proof Evidence,

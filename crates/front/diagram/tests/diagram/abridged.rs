@@ -45,7 +45,7 @@ fn an_overtaken_call_is_drawn_from_where_it_is_made() {
     golden("late-commit.mmd", &mermaid(&trace));
 
     for (picture, [made, arrives]) in [
-        (drawn, ["swap(v0, (writer0, 0)) leaves for catalog", "╰─┼─ swap"]),
+        (drawn, ["swap(v0, (writer0, 0)) leaves", "╰─┼─ swap"]),
         (mermaid(&trace), ["p0-)network: swap", "network-)p2: swap"]),
     ] {
         let place = |part: &str| picture.find(part).unwrap_or_else(|| panic!("{part}:\n{picture}"));

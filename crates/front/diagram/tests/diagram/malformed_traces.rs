@@ -33,7 +33,7 @@ fn converted(trace: &Trace) -> String {
     let diagram = mermaid(trace);
     let known = |line: &str| {
         let line = line.trim_start();
-        ["sequenceDiagram", "title ", "participant ", "rect ", "end", "Note over ", "p"]
+        ["sequenceDiagram", "title ", "participant ", "rect ", "end", "Note over ", "p", "network-"]
             .iter()
             .any(|start| line.starts_with(start))
     };

@@ -128,15 +128,14 @@ impl<'a> MermaidWriter<'a, '_> {
             EventKind::Duplicate { .. } => ("--)", String::from("duplicate")),
             _ => ("-)", String::new()),
         };
-        let mut label = self.payload_label(&message);
-        describe::append_remark(&mut label, &remark);
+        let mut label = text_fit::truncate(&self.payload_label(&message), LABEL_MAX);
         let start = self.clock().duration(self.scene.when(message.at));
-        let mut label = text_fit::truncate(&label, LABEL_MAX);
         let mut from = format!("p{}", message.from);
         if self.delayed.contains(&message.at) {
             label = format!("{label} from {}", self.scene.name(message.from));
             from = NETWORK.into();
         }
+        describe::append_remark(&mut label, &remark);
         let label = escape(&format!("{label} ({start} → {time})"));
         self.line(&format!("    {from}{arrow}p{}: {label}", message.to));
     }
