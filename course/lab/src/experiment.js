@@ -115,7 +115,7 @@ export async function showExperiment(page, words, given, go) {
     player.addEventListener("change", () => {
       write(player.runs[0]);
       entitle(player.summary, title);
-      history.replaceState(null, "", link(player.runs[0].asked.link));
+      history.replaceState(null, "", link((player.runs[0].found_by ?? player.runs[0].asked).link));
     });
   }
   if (answer && written.question.method !== "run") status.verdict(answer);

@@ -134,12 +134,7 @@ export class Frame {
     this.run = run;
     this.moment = moment;
     this.names = names;
-    // Beside a traitor, the model counts a crashed process as a traitor too. The picture shows what it really does.
-    const onlyCrashes = (/** @type {number} */ id) =>
-      run.changes.some((it) => it.process === id && it.what.kind === "crash") &&
-      !run.transfers.some((it) => it.lie && it.message.from === id);
-    const isTraitor = (/** @type {number} */ id) => run.traitors.includes(id) && !onlyCrashes(id);
-    this.processes = Array.from({ length: run.n }, (_, id) => new Process(id, isTraitor(id)));
+    this.processes = Array.from({ length: run.n }, (_, id) => new Process(id, run.traitors.includes(id)));
     this.changes = run.changes.filter(
       (it) => it.at <= moment && (!isGeneric || ["input", "crash"].includes(it.what.kind)),
     );

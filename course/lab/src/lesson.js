@@ -86,10 +86,15 @@ async function keepChanges(player, given, title, link) {
     if (content.recorded) return;
 
     // The whole question is in the address at once, and its short form as soon as the program has confirmed that.
-    const whole = runs.map(({ asked }, at) => (asked.answer === own[at].asked.answer ? "" : asked.answer));
+    const whole = runs.map(({ asked, found_by: search }, at) => {
+      if (search) return `${search.question.method} ${search.answer}`;
+      return asked.answer === own[at].asked.answer ? "" : asked.answer;
+    });
     write(whole);
     const written = location.hash;
-    const short = await Promise.all(whole.map((it, at) => it && changeOf(own[at].asked, runs[at].asked)));
+    const short = await Promise.all(
+      whole.map((it, at) => (it && !runs[at].found_by ? changeOf(own[at].asked, runs[at].asked) : it)),
+    );
     if (location.hash === written && player.node.isConnected) write(short);
   });
   for (const [at, answer] of given.entries()) {

@@ -26,7 +26,7 @@ async function takeEachEntry([selector, index]) {
       label: (button.form?.previousSibling ?? button).textContent,
       isMore: !!button.closest("[aria-busy]"),
     }));
-    return all.filter((it) => it.label !== "Save the picture");
+    return all.filter((it) => !["Save the picture", "Copy its link"].includes(it.label));
   };
   const results = [];
   const offered = await entries(true);

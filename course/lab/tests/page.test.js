@@ -245,6 +245,8 @@ test("Raft without its vote restriction loses a committed entry", async () => {
   assert.equal(await text(".target"), "Can a run violate leader-completeness?");
   await click("Break it");
   await until(".view", /leader-completeness is violated.*which was committed/);
+  await open(new URL(page.url()).hash);
+  assert.match(await text(".view"), /leader-completeness is violated/);
 });
 
 test("Ben-Or is proved with a crash, and never decides without its coin", async () => {

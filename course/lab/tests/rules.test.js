@@ -10,8 +10,8 @@ const scenes = chapters
   .filter((it) => it.run && !it.beside && !it.generic);
 const runs = scenes.flatMap(runsOf);
 const distinct = (all, keyOf) => [...new Map(all.map((it) => [JSON.stringify(keyOf(it)), it])).values()];
-/** The length of a link that still fits a message, and that every browser takes. */
-const LINK_MAX = 2000;
+/** The length of a link that still fits a message. */
+const LINK_MAX = 600;
 const hasOption = /\s--?[a-z]+(-[a-z]+)*(\s|$)/;
 
 for (const { check, algorithm } of sample(
@@ -41,7 +41,9 @@ for (const check of sample(errors, 6)) {
     assert.equal(outcome, "violated", headline);
     assert.deepEqual(requirements, call({ change: { ...check, method: "run" } }).algorithm.attacks);
     // The link to a run without termination once had 326,179 characters.
-    assert.ok(run.asked.answer.length < LINK_MAX, `${run.asked.answer.length} characters`);
+    const { answer, link } = run.found_by ?? run.asked;
+    assert.ok(answer.length <= LINK_MAX, `${answer.length} characters`);
+    assert.deepEqual(call({ ask: call({ read: [link] }).question }).run.timeline, run.timeline);
     assert.equal(run.asked.question.mutant, check.mutant);
     // The run must show the error. Shrinking once made a partition last for ever, which stops correct rules too.
     assert.ok(

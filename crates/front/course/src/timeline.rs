@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use quorate::experiment::NEVER;
-use quorate::script::{Message, Which};
+use quorate::script::{self, Message, Moment, Script, Which};
 use quorate_trace::drawing::{Figure, Label, Span};
 use quorate_trace::{Event, EventKind, Fault, Outcome, RequirementVerdict, Trace};
 use serde::Serialize;
@@ -210,6 +210,31 @@ impl Timeline {
     pub(crate) fn with_excuses(mut self, excuses: &BTreeMap<&str, String>) -> Self {
         for required in &mut self.requirements {
             required.excuse = excuses.get(required.name.as_str()).cloned();
+        }
+        self
+    }
+
+    /// Draws a process as crashed if that is all that `script` makes it do. In rounds with a traitor,
+    /// the model has a crash as a further traitor that falls silent.
+    pub(crate) fn with_crashes(mut self, script: &Script) -> Self {
+        for event in script.iter() {
+            let script::Event::Crash { process, at: Moment::Round(round), .. } = *event else {
+                continue;
+            };
+            let is_its_fault = |other: &script::Event| match other {
+                script::Event::Traitor { process: traitor, .. } => *traitor == process,
+                script::Event::Lie { message, .. } => message.from == process,
+                _ => false,
+            };
+            if !self.traitors.contains(&process) || script.iter().any(is_its_fault) {
+                continue;
+            }
+
+            let at = u64::from(round);
+            self.traitors.retain(|traitor| *traitor != process);
+            self.changes.retain(|change| change.process != process || change.at < at);
+            let place = self.changes.partition_point(|change| change.at < at);
+            self.changes.insert(place, Change { at, process, what: What::Crash });
         }
         self
     }

@@ -32,6 +32,9 @@ use crate::{exercise, input};
 /// The largest group that is drawn.
 const PROCESSES_MAX: u16 = 16;
 
+/// The most characters of a counterexample that a link holds.
+const LINK_MAX: usize = 600;
+
 /// What the page wants to know. Every question in it is read by [`input`], and so names no file.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -106,6 +109,9 @@ struct Run {
     asked: Written,
     /// The question about all runs of its model, with all inputs.
     check: Question,
+    /// The search that has found the run, if its script is too long for a link. The same search
+    /// finds the same run again.
+    found_by: Option<Written>,
     timeline: Timeline,
     algorithm: Algorithm,
 }
@@ -223,9 +229,14 @@ impl Assignment {
 impl Answer {
     fn new(catalogue: &Catalogue, verdict: &Verdict) -> Result<Self> {
         let mut details = details(verdict);
-        let drawn = |found: Recorded| match verdict.asked.question.method {
-            Method::Run => Run::new(catalogue, &found),
-            _ => Run::new(catalogue, &short_script::shortened(catalogue, found)),
+        let search = &verdict.asked.question;
+        let drawn = |found: Recorded| {
+            if search.method == Method::Run {
+                return Run::new(catalogue, &found);
+            }
+            let run = Run::new(catalogue, &short_script::shortened(catalogue, found))?;
+            let found_by = (run.asked.answer.len() > LINK_MAX).then(|| Written::new(search));
+            Ok(Run { found_by, ..run })
         };
         let run = Recorded::of(verdict).and_then(|found| found.map(drawn).transpose());
         // A search has its verdict even if its run cannot be drawn.
@@ -348,7 +359,12 @@ impl Run {
         Ok(Self {
             asked: Written::new(question),
             check,
-            timeline: Timeline::new(trace).with_excuses(&excuses(catalogue, &experiment, recorded)),
+            found_by: None,
+            timeline: Timeline::new(trace).with_crashes(&question.script).with_excuses(&excuses(
+                catalogue,
+                &experiment,
+                recorded,
+            )),
             algorithm,
         })
     }
