@@ -200,6 +200,11 @@ export class Frame {
     return label.map((it) => (typeof it === "string" ? this.named(it) : (this.run.values[it] ?? it))).join("");
   }
 
+  /** Returns true if a message has this entry of a scene's `messages`. @param {Q.Transfer | Transfer} transfer @param {string} start */
+  matches(transfer, start) {
+    return start === "(lies)" ? transfer.lie : this.words(transfer.label).startsWith(start);
+  }
+
   /** Draws a value in its colour and shape. If it is brief, it has only its initial. @param {number} value @returns {Box} */
   value(value, isBrief = false) {
     const [name, colour] = [this.words([value]), `v${value % SHAPES.length}`];

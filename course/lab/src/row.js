@@ -252,7 +252,7 @@ export function row(frame, process, { width, height, fields, focus, messages, is
   );
   const head = stack([first, !isTraitor && log(frame, process, inner)]);
   const isWanted = (/** @type {Transfer} */ it) =>
-    messages?.some((start) => frame.words(it.label).startsWith(start)) ??
+    messages?.some((start) => frame.matches(it, start)) ??
     (frame.run.timed || it.sent >= Math.ceil(frame.moment) - ROUNDS_MAX);
   const own = frame.transfers.filter((it) => it.message.to === id && isWanted(it));
   // A process that cannot tell two runs apart has only what has arrived, and does not know which message is a lie.

@@ -82,7 +82,7 @@ export function spaceTime(frame, { width, height, focus, shared, messages }) {
   }
   const [labelled, unplaced] = [new Set(), new Map()];
   for (const it of frame.transfers.filter(({ ended, sent }) => sent >= shown[0] || (ended ?? Infinity) > shown[0])) {
-    if (messages?.every((start) => !frame.words(it.label).startsWith(start))) continue;
+    if (messages?.every((start) => !frame.matches(it, start))) continue;
     const { from, to } = it.message;
     const [a, end] = [point(it.sent, from), point(it.ended ?? Infinity, to)];
     if (it.ended === it.sent) end.x = Math.min(end.x + Math.min(step, 2 * RIGHT), width);

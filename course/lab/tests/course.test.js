@@ -4,7 +4,7 @@ import { readFileSync, readdirSync } from "node:fs";
 import { test } from "node:test";
 
 import { book, folder } from "../book.js";
-import { chapters, runsOf } from "../native.js";
+import { call, chapters, runsOf } from "../native.js";
 import { Frame } from "../src/frame.js";
 import { momentOf } from "../src/picture.js";
 import { row } from "../src/row.js";
@@ -31,6 +31,13 @@ test("each rule of each chapter's protocol fires in some scene", () => {
     rules.filter((it) => !fired.includes(it)),
     [],
   );
+});
+
+// JavaScript once rounded the seed, so that the link to a counterexample gave another run.
+test("a random lie keeps all 64 bits of its seed", () => {
+  const lie = "p1@5ms:p2=#random:12016000690602014165";
+  const { question } = call({ read: [["simplex", "--lie", lie]] });
+  assert.ok(call({ read: [question] }).link.includes(lie));
 });
 
 const scenes = chapters.flatMap((it) => [...it.scenes, ...it.proof.steps, ...it.experiments]);

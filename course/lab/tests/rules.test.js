@@ -10,8 +10,8 @@ const scenes = chapters
   .filter((it) => it.run && !it.beside && !it.generic);
 const runs = scenes.flatMap(runsOf);
 const distinct = (all, keyOf) => [...new Map(all.map((it) => [JSON.stringify(keyOf(it)), it])).values()];
-/** The length of a link that still fits a message. */
-const LINK_MAX = 600;
+/** The length of a link that still fits a message, and that every browser takes. */
+const LINK_MAX = 2000;
 const hasOption = /\s--?[a-z]+(-[a-z]+)*(\s|$)/;
 
 for (const { check, algorithm } of sample(
@@ -39,7 +39,7 @@ for (const check of sample(errors, 6)) {
   test(`${check.protocol} with ${check.mutant} breaks, from n = ${check.n} and f = ${check.f}`, () => {
     const { outcome, headline, details, run, requirements } = call({ break: check });
     assert.equal(outcome, "violated", headline);
-    assert.deepEqual(requirements, call({ change: { ...check, method: "run" } }).algorithm.attacks);
+    assert.ok(requirements.every((it) => run.algorithm.attacks.includes(it)));
     // The link to a run without termination once had 326,179 characters.
     const { answer, link } = run.found_by ?? run.asked;
     assert.ok(answer.length <= LINK_MAX, `${answer.length} characters`);

@@ -62,11 +62,12 @@ pub struct Scene {
     same_for: Option<String>,
     /// The round, or the time in milliseconds, up to which the runs are shown. By default, all.
     at: Option<f64>,
-    /// The fields that are shown beside those that the protocol declares, and as `timer NAME` the
-    /// timers whose last timeout is.
+    /// What is shown beside the fields that the protocol declares: further fields, the texts that
+    /// it draws under a name in parentheses, and as `timer NAME` the last timeout of a timer.
     #[serde(default)]
     show: Vec<String>,
-    /// The beginnings of the messages that the last frame keeps. By default it keeps the latest.
+    /// The beginnings of the messages that the last frame keeps, or `(lies)` for all lies. By
+    /// default it keeps the latest messages.
     messages: Option<Vec<String>>,
     /// The ids of the rules that the text needs. The first is the one that it is about, and is lit
     /// in the last frame. The others are folded away. By default, those that fire are shown.

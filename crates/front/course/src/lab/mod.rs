@@ -32,7 +32,7 @@ use crate::{exercise, input};
 /// The largest group that is drawn.
 const PROCESSES_MAX: u16 = 16;
 
-/// The most characters of a counterexample that a link holds.
+/// If the script of a random run has more characters, its link names the sweep instead.
 const LINK_MAX: usize = 600;
 
 /// What the page wants to know. Every question in it is read by [`input`], and so names no file.
@@ -109,8 +109,7 @@ struct Run {
     asked: Written,
     /// The question about all runs of its model, with all inputs.
     check: Question,
-    /// The search that has found the run, if its script is too long for a link. The same search
-    /// finds the same run again.
+    /// The sweep that has found the run, if its script is too long for a link.
     found_by: Option<Written>,
     timeline: Timeline,
     algorithm: Algorithm,
@@ -170,10 +169,32 @@ pub fn prepare() {
 ///
 /// A call can name no file and no command, but it can take any time and memory.
 pub fn call(catalogue: &Catalogue, request: &str) -> Json {
-    let call =
-        serde_json::from_str(request).and_then(serde_json::from_value).map_err(Error::question);
-    let answer = call.and_then(|call| reply(catalogue, call));
-    answer.unwrap_or_else(|error| json!({"error": error.to_string()}))
+    let call = serde_json::from_str(request).and_then(|mut call| {
+        convert_seeds(&mut call, &|seed| seed.as_str()?.parse::<u64>().ok().map(Json::from));
+        serde_json::from_value(call)
+    });
+
+    let answer = call.map_err(Error::question).and_then(|call| reply(catalogue, call));
+    let mut answer = answer.unwrap_or_else(|error| json!({"error": error.to_string()}));
+    convert_seeds(&mut answer, &|seed| seed.as_u64().map(|seed| seed.to_string().into()));
+    answer
+}
+
+/// Replaces the seed of each random lie. It has 64 bits, and JavaScript would round it to 53 and so
+/// get another run. The page only hands such a seed back, and therefore gets it as a text.
+fn convert_seeds(json: &mut Json, convert: &dyn Fn(&Json) -> Option<Json>) {
+    match json {
+        Json::Array(items) => items.iter_mut().for_each(|item| convert_seeds(item, convert)),
+        Json::Object(fields) => {
+            if let Some(seed) = fields.get_mut("content").and_then(|lie| lie.get_mut("random"))
+                && let Some(converted) = convert(seed)
+            {
+                *seed = converted;
+            }
+            fields.values_mut().for_each(|field| convert_seeds(field, convert));
+        }
+        _ => {}
+    }
 }
 
 fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
@@ -235,7 +256,10 @@ impl Answer {
                 return Run::new(catalogue, &found);
             }
             let run = Run::new(catalogue, &short_script::shortened(catalogue, found))?;
-            let found_by = (run.asked.answer.len() > LINK_MAX).then(|| Written::new(search));
+            // Only a sweep is sure to find the same run again. The threads of a check may find
+            // another of the same length.
+            let is_long = run.asked.answer.len() > LINK_MAX && search.method == Method::Sweep;
+            let found_by = is_long.then(|| Written::new(search));
             Ok(Run { found_by, ..run })
         };
         let run = Recorded::of(verdict).and_then(|found| found.map(drawn).transpose());

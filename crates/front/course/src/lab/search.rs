@@ -81,7 +81,12 @@ pub(super) fn attacks(
     if let Some(mutant) = &experiment.mutant
         && let Some(known_bug) = showing(catalogue, name, &mutant.id, &attacks)
     {
-        return known_bug.subject.require;
+        // A moved threshold may take the place of the changed rule, and break something else.
+        if !has_moved_threshold(experiment, shown) {
+            return known_bug.subject.require;
+        }
+        attacks.retain(|name| !known_bug.subject.require.contains(name));
+        attacks.extend(known_bug.subject.require);
     }
 
     // The usual search on a network is about safety. A higher threshold, or more faults, keep
@@ -97,10 +102,14 @@ pub(super) fn attacks(
 
 /// Returns true if `shown` has other thresholds or faults than those that `usual` was made for.
 fn differs(experiment: &Experiment, shown: &Question, usual: &Question) -> bool {
-    let names = thresholds(experiment);
-    shown.subject.set.keys().any(|key| names.contains(&key.as_str()))
+    has_moved_threshold(experiment, shown)
         || shown.group != usual.group
         || shown.model != Model::default()
+}
+
+fn has_moved_threshold(experiment: &Experiment, shown: &Question) -> bool {
+    let names = thresholds(experiment);
+    shown.subject.set.keys().any(|key| names.contains(&key.as_str()))
 }
 
 /// Looks for a violation by the protocol of `shown`, which asks about all runs of the model on the
@@ -131,10 +140,17 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
         // Rounds need no bounds, and a run of the group on the screen is the better lesson.
         let is_large = experiment.group.n > SEARCHED_MAX;
         let verdict = if is_large { sample() } else { ask(shown.clone()) }?;
-        return known_bug.filter(|_| verdict.violated().is_empty()).map_or(Ok(verdict), ask);
+        let Some(known_bug) = known_bug.filter(|_| verdict.violated().is_empty()) else {
+            return Ok(verdict);
+        };
+        let other = ask(known_bug)?;
+        return Ok(if other.violated().is_empty() { verdict } else { other });
     }
     if let Some(known_bug) = known_bug {
-        return ask(known_bug);
+        let verdict = ask(known_bug)?;
+        if !verdict.violated().is_empty() || attacked.len() == 1 {
+            return Ok(verdict);
+        }
     }
     let Some(usual) = usual_question(catalogue, name) else { return ask(shown.clone()) };
 
