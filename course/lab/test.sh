@@ -33,7 +33,7 @@ fi
 [[ -n "$static" ]] || known+=(firefox)
 files=()
 for part; do
-    printf '%s\n' "${known[@]}" | grep -qxF -- "$part" || fail "a part is one of: ${known[*]}"
+    [[ " ${known[*]} " == *" $part "* ]] || fail "a part is one of: ${known[*]}"
     [[ "$part" == lint ]] || files+=("course/lab/tests/$part.test.js")
 done
 for tool in node npm; do
