@@ -214,8 +214,8 @@ impl Timeline {
         self
     }
 
-    /// Draws a process as crashed if that is all that `script` makes it do. In rounds with a traitor,
-    /// the model has a crash as a further traitor that falls silent.
+    /// Draws a process as crashed if that is all that `script` makes it do. In rounds with a
+    /// traitor, the model has a crash as a further traitor that falls silent.
     pub(crate) fn with_crashes(mut self, script: &Script) -> Self {
         for event in script.iter() {
             let script::Event::Crash { process, at: Moment::Round(round), .. } = *event else {

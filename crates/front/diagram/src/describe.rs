@@ -57,7 +57,7 @@ fn size(header: &Header) -> String {
     let (mut first, mut roles) = (0, Vec::new());
     for role in header.roles.iter().filter(|role| role.count > 0) {
         let name = header.name(first);
-        // Several processes of a role have its name with their numbers, unless a user has named them.
+        // The processes of a role have its name and a number, unless a user has named them.
         let stem = name.strip_suffix('0').filter(|stem| {
             (0..role.count).all(|index| header.name(first + index) == format!("{stem}{index}"))
         });

@@ -29,7 +29,9 @@ const FORWARD: &str = r#"<!doctype html><title>Quorate lab</title>
 <p>First open the address that <code>quorate lab</code> has printed, and then this link again.</p>
 <script>
 const path = localStorage.getItem("lab");
-if (/^\/[0-9a-f]{32}\/$/.test(path) && path !== location.pathname) location.replace(path + location.hash);
+if (/^\/[0-9a-f]{32}\/$/.test(path) && path !== location.pathname) {
+  location.replace(path + location.hash);
+}
 </script>
 "#;
 

@@ -286,8 +286,8 @@ impl Answer {
     }
 }
 
-/// Says which runs a verdict covers, as in `with n = 3 and f = 1, up to round 2`. The page folds the
-/// details away, so no bound may be missing here.
+/// Says which runs a verdict covers, as in `with n = 3 and f = 1, up to round 2`. The page folds
+/// the details away, so no bound may be missing here.
 fn scope(verdict: &Verdict) -> String {
     let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
     let group = verdict.subject().group;

@@ -36,7 +36,7 @@ pub(super) fn prepare() {
     museum::experiments();
 }
 
-/// Returns the entry of `search.toml` for a protocol. A user's protocol has none, whatever its name.
+/// Returns the entry of `search.toml` for a protocol. A user's protocol never has one.
 fn usual_question(catalogue: &Catalogue, protocol: &str) -> Option<&'static Question> {
     let is_built_in = catalogue.find(protocol)?.capabilities.origin == Origin::Catalogue;
     QUESTIONS.get(protocol).filter(|_| is_built_in)
