@@ -115,7 +115,7 @@ export async function showExperiment(page, words, given, go) {
     player.addEventListener("change", () => {
       write(player.runs[0]);
       entitle(player.summary, title);
-      history.replaceState(null, "", link(player.runs[0].asked.link));
+      history.replaceState(null, "", link((player.runs[0].found_by ?? player.runs[0].asked).link));
     });
   }
   if (answer && written.question.method !== "run") status.verdict(answer);
@@ -123,7 +123,7 @@ export async function showExperiment(page, words, given, go) {
 
 /** @param {HTMLElement} page */
 export function showExamples(page) {
-  fill($("title"), "Published errors, and other runs");
+  fill($("title"), "Published bugs, and other runs");
   entitle("Examples");
   page.append(
     element(

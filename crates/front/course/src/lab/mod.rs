@@ -8,6 +8,7 @@ mod changes;
 #[cfg(feature = "lab")]
 pub mod page;
 mod search;
+mod short_script;
 #[cfg(test)]
 mod tests;
 #[cfg(all(test, feature = "lab"))]
@@ -31,6 +32,9 @@ use crate::{exercise, input};
 /// The largest group that is drawn.
 const PROCESSES_MAX: u16 = 16;
 
+/// If the script of a random run has more characters, its link names the sweep instead.
+const LINK_MAX: usize = 600;
+
 /// What the page wants to know. Every question in it is read by [`input`], and so names no file.
 #[derive(Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -46,7 +50,8 @@ enum Call {
         questions: Vec<Json>,
         widens: bool,
     },
-    /// The verdict of "Break it", for a question about all runs of the model on the screen.
+    /// The verdict of "Break it", for a question about all runs of the model on the screen. It
+    /// attacks the requirements that the question names, or else the usual ones.
     Break(#[serde(deserialize_with = "input::confined")] Question),
     /// The question that a user's input stands for. Each item adds to those before it.
     Read(#[cfg_attr(test, ts(type = "Array<object | string>"))] Vec<Json>),
@@ -82,6 +87,10 @@ struct Answer {
     /// What follows that word in the first line.
     headline: String,
     details: Vec<String>,
+    /// The requirements that have this outcome.
+    requirements: Vec<&'static str>,
+    /// Which runs a proof covers, in words that can follow "no run".
+    scope: String,
     /// Whether a proof has bounds, restrictions or conditions, which the details list.
     is_limited: bool,
     run: Option<Run>,
@@ -100,6 +109,8 @@ struct Run {
     asked: Written,
     /// The question about all runs of its model, with all inputs.
     check: Question,
+    /// The sweep that has found the run, if its script is too long for a link.
+    found_by: Option<Written>,
     timeline: Timeline,
     algorithm: Algorithm,
 }
@@ -125,6 +136,10 @@ struct Written {
 struct Algorithm {
     name: &'static str,
     source: &'static str,
+    /// The resilience bound, such as `n > 4f`, if the group of the run lies beyond it.
+    broken_bound: Option<&'static str>,
+    /// The requirements that "Break it" attacks, unless the page names its own.
+    attacks: Vec<String>,
     /// The id and the text of each rule.
     rules: Vec<(&'static str, &'static str)>,
     mutants: Vec<Mutant>,
@@ -154,10 +169,32 @@ pub fn prepare() {
 ///
 /// A call can name no file and no command, but it can take any time and memory.
 pub fn call(catalogue: &Catalogue, request: &str) -> Json {
-    let call =
-        serde_json::from_str(request).and_then(serde_json::from_value).map_err(Error::question);
-    let answer = call.and_then(|call| reply(catalogue, call));
-    answer.unwrap_or_else(|error| json!({"error": error.to_string()}))
+    let call = serde_json::from_str(request).and_then(|mut call| {
+        convert_seeds(&mut call, &|seed| seed.as_str()?.parse::<u64>().ok().map(Json::from));
+        serde_json::from_value(call)
+    });
+
+    let answer = call.map_err(Error::question).and_then(|call| reply(catalogue, call));
+    let mut answer = answer.unwrap_or_else(|error| json!({"error": error.to_string()}));
+    convert_seeds(&mut answer, &|seed| seed.as_u64().map(|seed| seed.to_string().into()));
+    answer
+}
+
+/// Replaces the seed of each random lie. It has 64 bits, and JavaScript would round it to 53 and so
+/// get another run. The page only hands such a seed back, and therefore gets it as a text.
+fn convert_seeds(json: &mut Json, convert: &dyn Fn(&Json) -> Option<Json>) {
+    match json {
+        Json::Array(items) => items.iter_mut().for_each(|item| convert_seeds(item, convert)),
+        Json::Object(fields) => {
+            if let Some(seed) = fields.get_mut("content").and_then(|lie| lie.get_mut("random"))
+                && let Some(converted) = convert(seed)
+            {
+                *seed = converted;
+            }
+            fields.values_mut().for_each(|field| convert_seeds(field, convert));
+        }
+        _ => {}
+    }
 }
 
 fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
@@ -213,8 +250,19 @@ impl Assignment {
 impl Answer {
     fn new(catalogue: &Catalogue, verdict: &Verdict) -> Result<Self> {
         let mut details = details(verdict);
-        let run = Recorded::of(verdict)
-            .and_then(|found| found.map(|run| Run::new(catalogue, &run)).transpose());
+        let search = &verdict.asked.question;
+        let drawn = |found: Recorded| {
+            if search.method == Method::Run {
+                return Run::new(catalogue, &found);
+            }
+            let run = Run::new(catalogue, &short_script::shortened(catalogue, found))?;
+            // Only a sweep is sure to find the same run again. The threads of a check may find
+            // another of the same length.
+            let is_long = run.asked.answer.len() > LINK_MAX && search.method == Method::Sweep;
+            let found_by = is_long.then(|| Written::new(search));
+            Ok(Run { found_by, ..run })
+        };
+        let run = Recorded::of(verdict).and_then(|found| found.map(drawn).transpose());
         // A search has its verdict even if its run cannot be drawn.
         let run = match run {
             Err(error) if verdict.asked.question.method != Method::Run => {
@@ -224,14 +272,39 @@ impl Answer {
             run => run?,
         };
         let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
+        let outcome = verdict.leading_outcome();
+        let judged = verdict.requirements.iter().filter(|judged| judged.outcome == outcome);
         Ok(Self {
-            outcome: verdict.leading_outcome().word(),
+            outcome: outcome.word(),
+            requirements: judged.map(|judged| judged.required.name).collect(),
+            scope: scope(verdict),
             headline: headline(verdict, run.as_ref()),
             details,
             is_limited: !(bounds.is_empty() && restrictions.is_empty() && only_if.is_empty()),
             run,
         })
     }
+}
+
+/// Says which runs a verdict covers, as in `with n = 3 and f = 1, up to round 2`. The page folds
+/// the details away, so no bound may be missing here.
+fn scope(verdict: &Verdict) -> String {
+    let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
+    let group = verdict.subject().group;
+    let mut parts = vec![format!("with n = {} and f = {}", group.n, group.f)];
+    for (preposition, limits) in [("up to", bounds), ("for", restrictions)] {
+        match &Vec::from_iter(limits.iter().map(ToString::to_string))[..] {
+            [] => {}
+            [only] => parts.push(format!("{preposition} {only}")),
+            [others @ .., last] => {
+                parts.push(format!("{preposition} {} and {last}", others.join(", ")));
+            }
+        }
+    }
+    if !only_if.is_empty() {
+        parts.push("under an assumption that the details name".into());
+    }
+    parts.join(", ")
 }
 
 /// Returns the lines and the notes of a verdict. The page has no command line, so it gets neither
@@ -295,7 +368,11 @@ impl Run {
             text: (!mutant.id.starts_with("without-")).then(|| mutant.text.clone()),
             is_offered: search::is_offered(catalogue, descriptor.name, mutant),
         });
+        let check = all_runs(&experiment);
+        let is_within_bound = (descriptor.bound.admits)(experiment.group);
         let algorithm = Algorithm {
+            broken_bound: (!is_within_bound).then_some(descriptor.bound.text),
+            attacks: search::attacks(catalogue, &experiment, &check),
             name: descriptor.name,
             source: descriptor.source,
             rules: descriptor.rules.iter().map(|rule| (rule.id, rule.text)).collect(),
@@ -305,8 +382,13 @@ impl Run {
         };
         Ok(Self {
             asked: Written::new(question),
-            check: all_runs(&experiment),
-            timeline: Timeline::new(trace).with_excuses(&excuses(catalogue, &experiment, recorded)),
+            check,
+            found_by: None,
+            timeline: Timeline::new(trace).with_crashes(&question.script).with_excuses(&excuses(
+                catalogue,
+                &experiment,
+                recorded,
+            )),
             algorithm,
         })
     }
