@@ -28,8 +28,8 @@ mkdir "$scratch/other"
 printf '#!/bin/sh\necho go1.24.4; echo "%s"; echo\n' "$(go env GOROOT)" >"$scratch/other/go"
 chmod +x "$scratch/other/go"
 expect 'overlay: this is go1.24.4, * go1.25 and go1.26: *' env PATH="$scratch/other" "$scratch/overlay" build
-go build -o "$node" ./goroutines
-expect '*run `go run quorate/overlay build`*' "$node" chores
+go build -o "$node" ./tickets-node
+expect '*run `go run quorate/overlay build`*' "$node" </dev/null
 "$scratch/overlay" build -o "$node" ./goroutines
 
 # Timers. Each is named after its deadline, and one that is stopped is gone.
