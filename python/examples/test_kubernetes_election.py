@@ -26,5 +26,6 @@ class Candidate(q.Protocol, n=2, f=0):
     def invariant_one_leader(processes):
         assert sum(process.leads for process in processes) <= 1
 
+
 def test_a_refused_connection_gives_two_leaders():
     assert q.check(Candidate).violated == ["one-leader"]

@@ -10,7 +10,8 @@ A real coroutine cannot be copied or compared, but a search must do both with ev
 - A `Continuation` is a stack of `Frame`s, each with a program, a place and variables. It is resumed
   like a coroutine.
 
-Code for which this cannot be done raises `NeedsReplay`. As a cross-check, every run that is shown is repeated on real coroutines (`_plain.py`).
+Code for which this cannot be done raises `NeedsReplay`. As a cross-check, every run that is shown
+is repeated on real coroutines (`_plain.py`).
 """
 
 from __future__ import annotations

@@ -425,9 +425,9 @@ class Coverage:
         takers = (ast.Await, ast.Call, ast.Return, ast.Lambda)
         # In `await (a() if c else b())`, both calls are awaited.
         awaited = [node.value for node in ast.walk(definition) if isinstance(node, ast.Await)]
-        for node in awaited:
-            if isinstance(node, ast.IfExp):
-                awaited += [node.body, node.orelse]
+        for operand in awaited:
+            if isinstance(operand, ast.IfExp):
+                awaited += [operand.body, operand.orelse]
 
         for parent in ast.walk(definition):
             if isinstance(parent, takers):

@@ -22,6 +22,7 @@ import functools
 import inspect
 import os
 import re
+import reprlib
 import traceback
 from collections.abc import Sequence
 from typing import Any
@@ -33,12 +34,13 @@ from ._counts import Oracle
 from ._coverage import Mistakes, as_bytes
 from ._declaration import Declaration
 from ._errors import Cancelled, NeedsReplay, Place, ProtocolError
+from ._guards import guarded
 from ._handlers import Call, Handlers, Result
 from ._instants import Suspended
 from ._lies import MessageType
 from ._objects import Record, Unfreezable, attributes_of
 from ._order import Different, Trials
-from ._replay import Replayer, guarded
+from ._replay import Replayer
 from ._tables import TableUse
 from ._tasks import COUNTER, INCARNATION, REPEATED, Request, is_pending, unfreezable_variable
 
@@ -191,6 +193,16 @@ class Driver(Handlers):
     def waiting_line(self, program: str, place: int) -> str:
         """Returns the line of code at which a frame waits. `steps.rs` calls it."""
         return _diagnosis.waiting_line(self, program, place)
+
+    def waiting_tasks(self, history: str) -> str:
+        """Returns the lines at which the tasks of a replayed process wait. `steps.rs` calls it."""
+        lines = []
+        for place, variables in self.replayer.waiting_lines(history):
+            lines.append(_diagnosis.listing(self, [place]))
+            shown = [f"{name} = {reprlib.repr(value)}" for name, value in variables.items()]
+            if shown:
+                lines.append(f"    {', '.join(shown)}")
+        return "\n".join(lines)
 
     def uses(self, *arguments: Any) -> str:
         """Returns the lines in which a `Call` uses each attribute. `steps.rs` calls it."""

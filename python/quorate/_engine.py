@@ -87,7 +87,9 @@ class _ProgressLine:
         self.width = len(line)
 
 
-def supervise(work: Callable[[], T], engine: _core.Engine, clean_up: Callable[[], None] | None = None) -> T:
+def supervise(
+    work: Callable[[], T], engine: _core.Engine, clean_up: Callable[[], None] | None = None
+) -> T:
     """Does `work` on another thread, and returns its result or raises its exception.
 
     If this thread is interrupted meanwhile, as by Ctrl-C, it stops the engine first. It calls

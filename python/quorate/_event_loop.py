@@ -126,7 +126,7 @@ class EventLoop(asyncio.AbstractEventLoop):
     def add_signal_handler(self, *_: Any) -> None:  # type: ignore[override]
         """Does nothing, because no signal ever comes."""
 
-    def remove_signal_handler(self, *_: Any) -> bool:  # type: ignore[override]
+    def remove_signal_handler(self, *_: Any) -> bool:
         return True
 
     def is_running(self) -> bool:

@@ -83,7 +83,7 @@ def _check_extends(cls: type, given: type) -> None:
     if not issubclass(cls, given):
         raise Failed(f"This assignment asks for a subclass of {origin}.", None)
 
-    mentions = Inspection(cls).attributes
+    mentions = Inspection([cls]).attributes
     for name, member in vars(given).items():
         is_replaced = inspect.getattr_static(cls, name) is not member
         if getattr(member, "__isabstractmethod__", False):

@@ -298,7 +298,9 @@ def _standard_form(cls: Any) -> Form | None:
             )
         case "builtins.bytes":
             return Form(
-                lambda data: (data.decode("latin-1"),), lambda text: text[0].encode("latin-1"), False
+                lambda data: (data.decode("latin-1"),),
+                lambda text: text[0].encode("latin-1"),
+                False,
             )
         case "builtins.range":
             return Form(

@@ -43,9 +43,10 @@ from ._declaration import Declaration, head, listed_names, refuse_coroutine
 from ._diagnosis import hidden_mistake
 from ._driver import Driver
 from ._errors import NeedsReplay, ProtocolError, caller
+from ._guards import Inspector
 from ._inspection import returns_value
 from ._instants import Suspended, with_answers
-from ._replay import HISTORY, Hidden, Inspector
+from ._replay import HISTORY, Hidden
 from ._roles import PREDICATE, SERVED, RoleClass
 from ._values import Process
 from ._witnesses import count_witnesses
@@ -678,7 +679,7 @@ class Property:
         return truth, points & ~coverage.of_handlers & ~foreign_premises
 
     def _argument(self, name: str, given: Any) -> Any:
-        """Returns an argument of the predicate, with its object in place of a process that serves one."""
+        """Returns an argument of the predicate. A process that serves an object is that object."""
         for role in self._subject.roles:
             if role.name == name and role.factory is not None:
                 if role.is_single:

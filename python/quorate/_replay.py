@@ -23,16 +23,15 @@ import contextlib
 import dataclasses
 import sys
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from types import FrameType
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NamedTuple
 
 from . import _core, _diagnosis, _virtual
-from ._api import READS_ME, WAITING, Step
+from ._api import WAITING, Step
 from ._coverage import Mistakes
 from ._errors import (
     Cancelled,
-    NeedsReplay,
     Place,
     ProtocolError,
     is_library,
@@ -40,8 +39,15 @@ from ._errors import (
 )
 from ._handlers import Call, Handlers, Result
 from ._instants import Suspended, with_answers
-from ._live import CALLBACKS_MAX, GO_ON, SPINNING_CALLBACKS_MAX, Live, read_engine_clock, running_place
+from ._live import (
+    CALLBACKS_MAX,
+    GO_ON,
+    SPINNING_CALLBACKS_MAX,
+    Live,
+)
 from ._objects import Record, Unfreezable, attributes_of
+from ._places import waiting_frame, waiting_place
+from ._surroundings import read_engine_clock
 from ._tasks import ABANDONED, INCARNATION, REQUESTS, RESUMABLE, Reply
 
 #: The attribute with the name of the history.
@@ -58,7 +64,7 @@ KEPT_MAX = 200
 _PLAIN_MODULES = ("builtins", "collections", "fractions", "types", __package__)
 
 #: A live process belongs to the thread that runs it, and patches what all threads share.
-_one_at_a_time = threading.RLock()
+one_at_a_time = threading.RLock()
 
 
 class Hidden(NamedTuple):
@@ -127,13 +133,13 @@ class Histories:
     def close(self) -> None:
         """Ends the processes that are kept."""
         # A handler that never returns keeps the lock, and its check is given up.
-        if not _one_at_a_time.acquire(timeout=1):
+        if not one_at_a_time.acquire(timeout=1):
             return
         try:
             while self._kept:
                 self._kept.popitem()[1].close()
         finally:
-            _one_at_a_time.release()
+            one_at_a_time.release()
 
 
 class _Attempt(NamedTuple):
@@ -183,11 +189,15 @@ class Replayer:
         step = Step(self._handlers, call.handler, call.me, call.choices, call.answers)
         points = 0
         mistakes: Mistakes = {}
-        with _one_at_a_time:
+        with one_at_a_time:
             _virtual.install()
             # The engines run a step again after it has asked for the clock, so it asks at once.
             is_numeric = self._handlers.roles[call.me].name in self._subject.numeric_roles
-            if is_numeric and self._handlers.has_clocks and not (call.choices or self._goes_on(call)):
+            if (
+                is_numeric
+                and self._handlers.has_clocks
+                and not (call.choices or self._goes_on(call))
+            ):
                 with_answers(step, read_engine_clock, step)
 
             live = self._live(call, history, may_use_kept)
@@ -306,7 +316,7 @@ class Replayer:
             "stored or waited for something else. A check runs this code again from its start, so "
             "it may not keep state in a module or a class, use id(), iterate over a set of "
             "objects, or read a file that changes. There is no verdict.",
-            live.last_place() or self._subject.head(history.event.handler),
+            waiting_place(live.last_task) or self._subject.head(history.event.handler),
         )
 
     def _guarded(self, live: Live, step: Step, call: Call) -> _Attempt:
@@ -376,10 +386,12 @@ class Replayer:
 
         # Beyond a bound, one stop is enough to tell a search that it has missed some run.
         middle = stops[len(stops) // 2]
-        if not live.may_overlap_again():
-            stops = [middle._replace(beyond=live.bound_on_overlaps())]
+        if not live.counts.may_overlap():
+            stops = [middle._replace(beyond=live.counts.bound_on_overlaps())]
         elif live.is_spinning:
-            stops = [middle._replace(beyond=live.bound_on_spinning())]
+            stops = [
+                middle._replace(beyond=live.counts.bound_on_spinning(waiting_place(live.last_task)))
+            ]
         return step.pick("any_of", [usual, *stops])
 
     def _again(self, call: Call, history: History | None, draws: list[Any], stop: int) -> Live:
@@ -396,7 +408,7 @@ class Replayer:
 
     def _publish(self, live: Live) -> list[tuple[Any, ...]]:
         with live.activated():
-            return live.publish(is_stopped=not live.is_idle())
+            return live.publish()
 
     def _outcome(self, live: Live) -> _core.Frozen:
         """Returns all that can be seen of what a process has done since its latest event."""
@@ -422,7 +434,7 @@ class Replayer:
             message = f"A condition of q.until has raised {type(error).__name__}: {error}"
             raise ProtocolError(message, self._subject.head(call.handler)) from error
 
-        beyond = live.beyond or stop.beyond
+        beyond = live.counts.beyond or stop.beyond
         if beyond is not None:
             attributes[BEYOND_BOUNDS] = True
             if BEYOND_BOUNDS not in attributes_of(self._codec, call.state):
@@ -439,7 +451,7 @@ class Replayer:
             event, draws, earlier = earlier.event, (*earlier.draws, *draws), earlier.earlier
         history = History(self, earlier, event, draws, len(live.marks), stop.is_chosen)
         history.outcome = self._outcome(live)
-        history.calls = frozenset(live.calls)
+        history.calls = live.awaited_calls()
 
         beginning = earlier.name if earlier else (self._handlers.identity, event.me, event.state)
         key = (beginning, event.handler, event.arguments, draws, history.callbacks, stop.is_chosen)
@@ -461,7 +473,7 @@ class Replayer:
             step.freeze(f"durable attribute {name}", live.attributes[name], place)
 
         hidden = {
-            INCARNATION: live.boot if self._handlers.may_restart(call.me) else 0,
+            INCARNATION: live.world.boot if self._handlers.may_restart(call.me) else 0,
             REQUESTS: live.open_requests(),
             WAITING: Record(live.waits),
             RESUMABLE: tuple(live.resumable()),
@@ -508,14 +520,14 @@ class Replayer:
         name = None if exception else self._hidden_attribute(state, HISTORY, None)
         stop = self._subject.histories.by_name[name].callbacks if name else -1
 
-        with _one_at_a_time:
+        with one_at_a_time:
             live = self._live(call, history, may_use_kept=False)
             step = Step(self._handlers, call.handler, call.me, [draw[2] for draw in draws])
             live.use_step(step)
             tracer = _LineTracer(live, step)
             error = _diagnosis.run_traced(tracer.trace, lambda: self._run(live, step, call, stop))
             tracer.finish_line()
-            live.note_line = None
+            live.on_line = None
             live.close()
 
         # The insides of a library that is served would tell the reader nothing.
@@ -525,6 +537,20 @@ class Replayer:
         if frames:
             tracer.note((frames[-1].filename, frames[-1].lineno or 0))
         return list(tracer.effective) or [place for place in [tracer.running] if place]
+
+    def waiting_lines(self, name: str) -> list[tuple[Place, dict[str, Any]]]:
+        """Returns where each task waits after a history, with its variables that are plain data."""
+        lines = []
+        with one_at_a_time:
+            live = self.replay(self._subject.histories.by_name[name])
+            for frame in filter(None, map(waiting_frame, live.tasks())):
+                variables = {}
+                for variable, value in frame.f_locals.items():
+                    with contextlib.suppress(Unfreezable, _core.TooDeep):
+                        variables[variable] = self._codec.thaw(self._codec.freeze(value))
+                lines.append(((frame.f_code.co_filename, frame.f_lineno), variables))
+            live.close()
+        return lines
 
 
 def _only_cause(error: BaseException) -> BaseException:
@@ -594,7 +620,7 @@ class _LineTracer:
     def __init__(self, live: Live, step: Step) -> None:
         self._live = live
         self._step = step
-        live.note_line = self.note
+        live.on_line = self.note
         self._last_snapshot = self._snapshot()
         #: The latest line of the user's code that has begun, or else that of a library.
         self.running: Place | None = None
@@ -635,89 +661,3 @@ class _LineTracer:
                 self.finish_line()
                 self.running = (file, frame.f_lineno)
         return self.trace
-
-
-class _Guard(_virtual.World):
-    """The world of a step that is not replayed, in which a library may use the clock or chance."""
-
-    def __init__(self, step: Step) -> None:
-        self._step = step
-
-    def _need_replay(self, *_: Any) -> NoReturn:
-        self._step.refuse("This uses the clock or chance.", running_place(), NeedsReplay)
-
-    seconds = choose = unique_bytes = process_id = seeded = _need_replay  # type: ignore[assignment]
-
-    def refuse(self, message: str) -> NoReturn:
-        self._step.refuse(message, running_place())
-
-
-@contextlib.contextmanager
-def _guarding(step: Step) -> Iterator[None]:
-    _virtual.install()
-    outer = _virtual.enter(_Guard(step))
-    try:
-        yield
-    finally:
-        _virtual.enter(outer)
-
-
-def guarded(step: Step, is_needed: bool) -> contextlib.AbstractContextManager[None]:
-    """Returns a context in which a step that is not replayed reaches nothing outside its state."""
-    return _guarding(step) if is_needed else contextlib.nullcontext()
-
-
-class Inspector(_virtual.World):
-    """The world of a predicate, which may read the objects of replayed processes."""
-
-    def __init__(self, histories: Histories, predicate: str) -> None:
-        self._histories = histories
-        self._predicate = predicate
-        self._lives: dict[str, Live] = {}
-        #: The process whose object was read last. Such an object may look at the clock.
-        self._latest: Live | None = None
-        self._refusal: ProtocolError | None = None
-
-    def attribute(self, history_name: str, name: str) -> Any:
-        """Returns the real value of an attribute. It is of a new process, so it may be changed."""
-        if history_name not in self._lives:
-            history = self._histories.by_name[history_name]
-            self._lives[history_name] = history.replayer.replay(history)
-        self._latest = self._lives[history_name]
-        return self._latest.attributes[name]
-
-    @contextlib.contextmanager
-    def activated(self) -> Iterator[None]:
-        """Makes this the world of its thread, and ends its processes afterwards."""
-        with _one_at_a_time:
-            _virtual.install()
-            outer = _virtual.enter(self)
-            try:
-                yield
-            finally:
-                _virtual.enter(outer)
-                for live in self._lives.values():
-                    self._refusal = self._refusal or live.step.refusal
-                    live.close()
-                if self._refusal:
-                    raise self._refusal
-
-    def seconds(self, start: int) -> Any:
-        if self._latest is None:
-            self.refuse(f"{self._predicate} cannot read a clock. Keep a flag in an attribute.")
-        return self._latest.seconds(start)
-
-    def process_id(self) -> int:
-        return self._latest.process_id() if self._latest else 0
-
-    def seeded(self) -> set[Any]:
-        return set()
-
-    def _refuse_chance(self, *_: Any) -> NoReturn:
-        self.refuse(f"{self._predicate} may only read, not send or choose.")
-
-    choose = unique_bytes = _refuse_chance  # type: ignore[assignment]
-
-    def refuse(self, message: str) -> NoReturn:
-        self._refusal = ProtocolError(message, running_place())
-        raise self._refusal

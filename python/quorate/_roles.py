@@ -107,13 +107,27 @@ def _serving(factory: Callable[[], Any]) -> type[Service]:
 # The attribute holds the names of processes. To a type checker, the name of a service is that
 # service, so that an editor completes its methods.
 @overload
-def role(cls: type[S], count: None = None, f: int | None = None, restarts: bool | None = None) -> S: ...  # type: ignore[overload-overlap]
+def role(  # type: ignore[overload-overlap]
+    cls: type[S], count: None = None, f: int | None = None, restarts: bool | None = None
+) -> S: ...
 @overload
-def role(cls: type[S], count: int, f: int | None = None, restarts: bool | None = None) -> tuple[S, ...]: ...  # type: ignore[overload-overlap]
+def role(  # type: ignore[overload-overlap]
+    cls: type[S], count: int, f: int | None = None, restarts: bool | None = None
+) -> tuple[S, ...]: ...
 @overload
-def role(cls: type[Protocol], count: int | None = None, f: int | None = None, restarts: bool | None = None) -> tuple[Process, ...]: ...
+def role(
+    cls: type[Protocol],
+    count: int | None = None,
+    f: int | None = None,
+    restarts: bool | None = None,
+) -> tuple[Process, ...]: ...
 @overload
-def role(cls: Callable[[], Any], count: int | None = None, f: int | None = None, restarts: bool | None = None) -> Any: ...
+def role(
+    cls: Callable[[], Any],
+    count: int | None = None,
+    f: int | None = None,
+    restarts: bool | None = None,
+) -> Any: ...
 def role(
     cls: Any,
     count: int | None = None,
@@ -137,8 +151,14 @@ def role(
     """
     is_protocol = isinstance(cls, type) and issubclass(cls, Protocol)
     if not is_protocol:
-        if not callable(cls) or isinstance(cls, Base) or (isinstance(cls, type) and issubclass(cls, Base)):
-            message = "q.role needs a subclass of q.Protocol or of q.Service, or what makes an object."
+        if (
+            not callable(cls)
+            or isinstance(cls, Base)
+            or (isinstance(cls, type) and issubclass(cls, Base))
+        ):
+            message = (
+                "q.role needs a subclass of q.Protocol or of q.Service, or what makes an object."
+            )
             raise ProtocolError(f"{message} Write q.role(Client, 2).", caller())
         cls = _serving(cls)
 

@@ -35,7 +35,7 @@ from ._driver import Driver, growth_error
 from ._errors import NeedsNumbers, NeedsReplay, Place, ProtocolError, QuestionError
 from ._inspection import Inspection, instructions
 from ._instants import Clocks
-from ._live import shown
+from ._places import shown
 from ._properties import read_properties
 from ._replay import Histories
 from ._roles import RoleClass
@@ -135,7 +135,7 @@ class Subject(Declaration):
         self.traceback: str | None = None
 
     def _replay_packages(self) -> None:
-        """Raises `NeedsReplay` for a served object that a copy of its attributes may not replace."""
+        """Raises `NeedsReplay` for a served object that may be more than its attributes."""
         for role in self.roles:
             if role.factory is None or role.is_replayed:
                 continue

@@ -3,8 +3,9 @@
 A *moment* is the time of one event on the clock of its process, in *ticks* of a microsecond. Moment
 0 is the time 0. If delays have no bound, a message may come after any time, and a timer
 may be late, so the moments are unknowns. All that is known of them are bounds on their differences:
-from timers, which are never early, and from the comparisons that the code has made. A comparison that those bounds do not decide is a choice,
-and a search tries both results. So it covers all times, as a zone does (decision 0081).
+from timers, which are never early, and from the comparisons that the code has made. A comparison
+that those bounds do not decide is a choice, and a search tries both results. So it covers all
+times, as a zone does (decision 0081).
 """
 
 from __future__ import annotations
@@ -75,7 +76,7 @@ class Timeline:
         return self._distance(bound.earlier, bound.later) <= bound.ticks
 
     def _distance(self, start: int, end: int) -> float:
-        """Returns the most ticks that `end` can be after `start`: a shortest path (Bellman 1958)."""
+        """Returns how long `end` can be after `start`: a shortest path (Bellman 1958)."""
         distances: dict[int, float] = {start: 0}
         queue = collections.deque([start])
         while queue:

@@ -87,7 +87,7 @@ class World:
     """What the code of one process gets in place of the clock, of chance and of the outside."""
 
     def seconds(self, start: int) -> Any:
-        """Reads a clock that has shown `start` at the first boot. It returns a float or a `Time`."""
+        """Reads a clock that has shown `start` at the first boot, as a float or a `Time`."""
         raise NotImplementedError
 
     def holds(self, bound: Bound) -> bool:
@@ -158,10 +158,10 @@ def _world() -> World | None:
 class Time:
     """A reading of a clock whose number is left open until code needs it.
 
-    It is `constant` plus a multiple of the seconds at each of some moments (`_timeline.py`). Code can
-    add, subtract, scale and compare such times, and a search then covers all their values. For any
-    other use, the world fixes those moments. If code needs a real `float`, the check starts again,
-    and gives it one at each reading.
+    It is `constant` plus a multiple of the seconds at each of some moments (`_timeline.py`). Code
+    can add, subtract, scale and compare such times, and a search then covers all their values. For
+    any other use, the world fixes those moments. If code needs a real `float`, the check starts
+    again, and gives it one at each reading.
     """
 
     __slots__ = ("_constant", "_factors", "_world")
@@ -266,7 +266,7 @@ class Time:
     # Functions in C, such as `datetime.fromtimestamp`, ask for the first if they get no `float`.
     # `isinstance` asks for the last if the type is not the one that it looks for.
     __index__ = __reduce_ex__ = _need_float
-    __class__ = property(_need_float)  # type: ignore[assignment]
+    __class__ = property(_need_float)
 
 
 def _of_number(name: str) -> Callable[..., Any]:
@@ -330,7 +330,7 @@ def _clock_ns(start: int) -> Callable[[World], Any]:
 
 
 def _wrapping(real: Callable[..., Any], adapt: Callable[..., Any]) -> _StandIn:
-    """Returns a stand-in that calls the real function, with the first argument that `adapt` gives."""
+    """Returns a stand-in that calls the real function, with the argument that `adapt` gives."""
     # A closure over `real` itself would get the stand-in in its place, like any other.
     kept = (real,)
 
@@ -386,7 +386,9 @@ def _stand_ins() -> tuple[_StandIn, ...]:
         _StandIn(os.getpid, lambda world: world.process_id()),
         _StandIn(random.random, _fraction),
         _StandIn(random.getrandbits, _bits),
-        _StandIn(_thread.start_new_thread, lambda world, *_: refuse_outside(world, "starts a thread")),
+        _StandIn(
+            _thread.start_new_thread, lambda world, *_: refuse_outside(world, "starts a thread")
+        ),
         _StandIn(uuid.uuid1, _uuid1),
         _wrapping(asyncio.as_completed, _as_futures),
     ]

@@ -84,8 +84,8 @@ class KeyValueStore(_Conditional):
 class ObjectStore(_Conditional):
     """A bucket as S3 has one: conditional puts, plain deletions, and listings that take time.
 
-    An object stands for its own ETag. So `if_match` accepts an old object again once the old content
-    is back, as real stores do.
+    An object stands for its own ETag. So `if_match` accepts an old object again once the old
+    content is back, as real stores do.
     """
 
     def start(self) -> None:
@@ -108,7 +108,7 @@ class ObjectStore(_Conditional):
         return self._report_success() if if_absent or if_match is not None else True
 
     def delete(self, key: str) -> Any:
-        """Removes an object, if there is one. It takes no condition, since some stores ignore it."""
+        """Removes an object, if there is one. Some stores ignore a condition, so it has none."""
         self.objects.pop(key, None)
 
     async def list_keys(self, prefix: str = "") -> list[str]:
@@ -227,9 +227,9 @@ class Queue(Service):
 class ReceiptQueue(Service):
     """A queue as SQS has one: each delivery has a receipt, and equal items stay apart.
 
-    An old receipt still works. So a consumer that has lost an item can acknowledge it, or can give it
-    back while another consumer has it. After `max_deliveries` an item goes to `dead_letters`, which
-    also keeps the states finite.
+    An old receipt still works. So a consumer that has lost an item can acknowledge it, or can give
+    it back while another consumer has it. After `max_deliveries` an item goes to `dead_letters`,
+    which also keeps the states finite.
     """
 
     _quorate_guarantees = Queue._quorate_guarantees

@@ -28,7 +28,7 @@ use crate::state::{Attributes, Disk};
 use crate::statics::leak;
 use crate::steps::{ByAddress, Step, StepTable};
 use crate::tree::{Kind, Tree};
-use crate::waiting::{FRAMES, waiting_lines};
+use crate::waiting::{FRAMES, HISTORY, waiting_lines};
 
 type Config = ByAddress<StepTable>;
 
@@ -230,7 +230,8 @@ fn handle<Q: PythonProblem>(
     let (variables_read, variables_set) = step.footprint;
     cx.touch(variables_read, variables_set);
     cx.draw(CODE, || Figure::Text(table.lines(&call, &step).into()));
-    if [&previous.0, &step.state[0]].iter().any(|state| state.attribute(FRAMES).is_some()) {
+    let may_wait = |state: &Tree| state.attribute(FRAMES).or(state.attribute(HISTORY)).is_some();
+    if may_wait(&previous.0) || may_wait(&step.state[0]) {
         cx.draw(quorate_diagram::WAITING, || Figure::Text(waiting_lines(table, &step.state[0])));
     }
     if cx.needs_footprint() {

@@ -295,6 +295,13 @@ impl StepTable {
         self.session.call(ask).unwrap_or_default()
     }
 
+    /// Returns the lines at which the tasks of a replayed process wait, with their variables.
+    pub(crate) fn waiting_tasks(&self, history: &str) -> String {
+        let ask =
+            |py: Python<'_>| self.driver.call_method1(py, "waiting_tasks", (history,))?.extract(py);
+        self.session.call(ask).unwrap_or_default()
+    }
+
     /// Returns a line for each use of an attribute in a step, as [`Figure::USES`] has it.
     ///
     /// [`Figure::USES`]: quorate::kernel::Figure::USES

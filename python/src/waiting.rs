@@ -9,12 +9,19 @@ use crate::tree::Tree;
 /// name of its program, its place, and the variables that may still be read.
 pub(crate) const FRAMES: &str = "(frames)";
 
+/// The attribute with the name of the history of a replayed process, as in `_replay.py`.
+pub(crate) const HISTORY: &str = "(history)";
+
 /// What the names of the compiler's own variables begin with, as in `_control_flow.py`.
 const PREFIX: &str = "_quorate_";
 
 /// Returns the line of code at which each frame waits, with the frame's variables below it. The
 /// text is empty if no handler waits in the volatile attributes `state`.
 pub(crate) fn waiting_lines(table: &StepTable, state: &Tree) -> String {
+    if let Some(history) = state.attribute(HISTORY) {
+        return table.waiting_tasks(history.text());
+    }
+
     let mut lines = Vec::new();
     for [_, stack] in state.attribute(FRAMES).map_or(&[][..], Tree::entries) {
         for frame in stack.children() {

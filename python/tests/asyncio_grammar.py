@@ -128,7 +128,7 @@ class Network(selectors.SelectSelector):
                 has_fired = True
 
     def deliver(self, future, is_after_timer):
-        """Lets a reply come. The loop takes timers after I/O, so one after a timer needs a timer."""
+        """Lets a reply come. The loop polls before its timers, so a later reply needs a timer."""
 
         def resolve():
             if not future.done():

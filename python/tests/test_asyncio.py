@@ -268,7 +268,9 @@ def test_a_bound_on_a_loop_is_no_deadlock_and_no_proof_of_liveness(program):
     assert not q.check(program(POLLING, ends)).violated
 
     # `any_of` may say no for ever.
-    verdict = q.check(program(POLLING, "def eventually_always_done(self): return bool(self.outcomes)"))
+    verdict = q.check(
+        program(POLLING, "def eventually_always_done(self): return bool(self.outcomes)")
+    )
     assert verdict.requirements["done"] != "proved" or verdict.bounds, verdict
 
 
@@ -338,7 +340,9 @@ finally:
 
 
 def test_a_cancellation_can_come_at_any_await(program):
-    members = "holds = False\ndef invariant_freed(self): return bool(self.suspended()) or not self.holds"
+    members = (
+        "holds = False\ndef invariant_freed(self): return bool(self.suspended()) or not self.holds"
+    )
     careless = program(CLEANING.format("self.store.echo('release')"), members)
     assert q.check(careless).proved
     verdict = q.check(careless, set={"max_cancellations": 1})
@@ -450,7 +454,9 @@ def test_under_synchrony_timers_are_searched_and_clock_readings_are_sampled(prog
     assert str(verdict).startswith("proved only if no process pauses")
 
     measured = "start = time.time()\nawait self.store.echo(0)\nassert time.time() - start < {}"
-    verdict = q.check(program(measured.format(1), f"{SAFE}\ntiming = 'synchronous'"), guided=5, verbose=True)
+    verdict = q.check(
+        program(measured.format(1), f"{SAFE}\ntiming = 'synchronous'"), guided=5, verbose=True
+    )
     assert verdict.outcome == "no-violation" and "Only random runs were made" in str(verdict)
     assert q.check(program(measured.format(0.001), f"{SAFE}\ntiming = 'synchronous'")).violated
 

@@ -57,7 +57,9 @@ def test_a_replay_has_the_outcomes_of_the_standard_loop(part, tmp_path):
 
         for index, (forbidden, condition) in enumerate(cases):
             file = tmp_path / f"program_{seed}_{index}.py"
-            file.write_text(CLIENT.format(program=program, forbidden=forbidden, condition=condition))
+            file.write_text(
+                CLIENT.format(program=program, forbidden=forbidden, condition=condition)
+            )
             verdict = q.check(load(str(file), "Client"), max_timeouts=20)
             assert verdict.violated == ["outcome"] * len(forbidden), (file, found, verdict)
             assert forbidden or verdict.proved, (file, verdict)

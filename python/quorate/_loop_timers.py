@@ -1,0 +1,163 @@
+"""The timers of a replayed process's event loop, as timers of the engines.
+
+The engines decide when a timer fires. They never let one overtake a shorter timer that was set no
+later. `asyncio` promises more: timers with one deadline fire in the order of their creation. So
+those share one timer of the engines.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import dataclasses
+import math
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from ._awaitables import Awaitable
+from ._errors import Place
+from ._places import free_name, running_place, shown
+from ._surroundings import TICKS, Surroundings
+from ._timeline import Bound
+
+#: What the timers of `asyncio` are for, by the names of their callbacks. Reports show it.
+_KINDS = {
+    "_set_result_unless_cancelled": "sleep",
+    "_on_timeout": "timeout",
+    "_release_waiter": "timeout",
+}
+
+#: A longer delay, in seconds, counts as this one.
+_DELAY_MAX = 1e8
+
+
+@dataclasses.dataclass(eq=False)
+class _Timer:
+    """A timer of the engines. It has all timers of the loop that one event has set for one time."""
+
+    handles: list[asyncio.Handle]
+    name: str
+    #: The moment of the `Timeline` at which it was set.
+    set_at: int
+    #: Its duration, or else its deadline as a `q.Instant`.
+    ticks: int
+    at: Any = None
+    #: Whether it is for `asyncio`. One for `q.sleep` or `q.timeout` is alone, and has no order.
+    is_of_loop: bool = False
+    #: Whether the engines know of it.
+    is_running: bool = False
+    #: By how much the engines' timer is longer, so that it fires after those that were set earlier.
+    extra_ticks: int = 0
+
+
+class Timers:
+    """The timers of one process that have neither fired nor been cancelled."""
+
+    def __init__(self, world: Surroundings, note_line: Callable[[Place | None], None]) -> None:
+        self._world = world
+        self._note_line = note_line
+        self._timers: list[_Timer] = []
+        #: The names of the timers that the engines have for this loop.
+        self._published: set[str] = set()
+
+    def __bool__(self) -> bool:
+        return bool(self._timers)
+
+    def can_fire(self) -> bool:
+        """Returns true if the engines know of some timer."""
+        return any(timer.is_running for timer in self._timers)
+
+    def summary(self) -> tuple[tuple[str, int], ...]:
+        """Returns the name and the duration of each timer."""
+        return tuple((timer.name, timer.ticks) for timer in self._timers)
+
+    def add(self, handle: asyncio.TimerHandle, delay: float) -> None:
+        """Keeps a timer of `asyncio` that is due in `delay` seconds, which is more than 0."""
+        if math.isinf(delay):
+            return
+        place = running_place()
+        self._world.counts.count_wait(place)
+
+        # A real timer is a little late, and code that reads the clock after it relies on that.
+        ticks = max(1, round(min(delay, _DELAY_MAX) * TICKS)) + self._world.has_engine_clock
+        now = self._world.timeline.now
+        for timer in self._timers:
+            is_open = timer.is_of_loop and not timer.is_running
+            if is_open and (timer.set_at, timer.ticks) == (now, ticks):
+                timer.handles.append(handle)
+                return
+
+        callback = getattr(handle._callback, "__name__", "")  # type: ignore[attr-defined]
+        name = self._name(_KINDS.get(callback, "timer"), place)
+        self._timers.append(_Timer([handle], name, now, ticks, is_of_loop=True))
+        self._note_line(place)
+
+    def add_own(self, awaited: Awaitable, callback: Callable[[], Any]) -> Any:
+        """Sets the timer of a `q.sleep` or a `q.timeout`. Returns its handle, if it can fire."""
+        if not awaited.has_timer or awaited.at == math.inf:
+            return None
+        if awaited.ms is not None and not awaited.ms >= 0:
+            raise ValueError(f"a timer runs between 0 ms and a day, not {awaited.ms} ms")
+
+        handle = asyncio.TimerHandle(0, callback, (), asyncio.get_running_loop())
+        name = self._name("sleep" if awaited.kind == "sleep" else "timeout", awaited.place)
+        ticks = round((awaited.ms or 0) * 1000)
+        self._timers.append(_Timer([handle], name, self._world.timeline.now, ticks, awaited.at))
+        self._note_line(awaited.place)
+        return handle
+
+    def _name(self, kind: str, place: Place | None) -> str:
+        """Returns a name for reports, such as "timeout at app.py:12", that no other timer has."""
+        taken = {timer.name for timer in self._timers}
+        return free_name(f"{kind} at {shown(place)}" if place else kind, taken)
+
+    def remove(self, handle: asyncio.Handle) -> None:
+        """Forgets a timer of the loop."""
+        for timer in list(self._timers):
+            timer.handles = [other for other in timer.handles if other is not handle]
+            if not timer.handles:
+                self._timers.remove(timer)
+
+    def fire(self, name: str) -> list[asyncio.Handle]:
+        """Lets the time of a timer pass, and returns its callbacks. A user's timer has none."""
+        timer = next((it for it in self._timers if it.name == name and it.is_running), None)
+        if timer is None:
+            return []
+        self._timers.remove(timer)
+        self._published.discard(name)
+
+        timeline = self._world.timeline
+        timeline.advance()
+        if timer.at is None:
+            timeline.add(Bound(timer.set_at, timeline.now, -timer.ticks - 1))
+        return timer.handles
+
+    def publish(self, has_new_timers: bool, prompt: Iterable[str]) -> list[tuple[Any, ...]]:
+        """Returns the effects that give the engines these timers, at the end of a step.
+
+        A cascade takes no time, so it holds its new timers back until it has ended. Each name of
+        `prompt` gets a timer of no duration.
+        """
+        name_of = self._world.step.timer_name
+        effects: list[tuple[Any, ...]] = []
+        for timer in self._timers:
+            if timer.is_running or not has_new_timers:
+                continue
+
+            # The engines let a timer overtake an equally long one, which `asyncio` never does.
+            equals = [it for it in self._timers if it.is_running and it.ticks == timer.ticks]
+            if timer.is_of_loop and equals:
+                timer.extra_ticks = 1 + max(equal.extra_ticks for equal in equals)
+            timer.is_running = True
+            if timer.at is None or timer.at == -math.inf:
+                effects.append(("set_timer", name_of(timer.name), timer.ticks + timer.extra_ticks))
+            else:
+                effects.append(("set_timer_at", name_of(timer.name), timer.at))
+
+        wanted = {timer.name for timer in self._timers if timer.is_running}
+        for name in prompt:
+            wanted.add(name)
+            effects.append(("set_timer", name_of(name), 0))
+
+        effects += [("cancel_timer", name_of(name)) for name in sorted(self._published - wanted)]
+        self._published = wanted
+        return effects

@@ -1,0 +1,176 @@
+"""The clock and the chance of a replayed process: the world that `_virtual.py` asks.
+
+Whatever they give must be the same in each repetition. So a result is either computed from the
+events so far, or is a *draw* of the step, which the history records and a search varies.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import hashlib
+import random
+from collections.abc import Sequence
+from typing import Any, NoReturn
+
+from . import _virtual
+from ._api import Step
+from ._errors import NeedsNumbers, ProtocolError
+from ._handlers import Handlers
+from ._instants import reading_of, suspend
+from ._places import running_place, shown
+from ._replay_bounds import Bounds, Counts
+from ._timeline import Bound, Timeline
+
+#: The ticks of the engines in a second.
+TICKS = 1_000_000
+
+#: Without bounds on delays, a search lets one of these times pass before a reading.
+SHORT_WAIT_TICKS = TICKS // 1000
+LONG_WAIT_TICKS = 3600 * TICKS
+
+#: Without bounds on delays, each restart sets the clock forward by so much. The clock of each
+#: process also starts a little after that of the one before.
+RESTART_TICKS = 30 * 86_400 * TICKS
+SKEW_TICKS = 7
+
+
+def read_engine_clock(step: Step) -> int:
+    """Returns the ticks that the engines give for the event of a step, or else suspends it."""
+    # `Step.read_clock` would name the running line, and an event has none.
+    draw = ("now the event loop", 0, 0)
+    if not step.choices:
+        suspend(step, draw)
+    return reading_of(step.draw(*draw))._quorate_key[1]
+
+
+class Surroundings(_virtual.World):
+    """What one process gets from `time`, `random` and `uuid`, from one boot on."""
+
+    def __init__(self, handlers: Handlers, step: Step, boot: int, has_booted: bool) -> None:
+        """`boot` is the number of boots so far. Unless it `has_booted`, the next event is one."""
+        #: The step that is being taken.
+        self.step = step
+        self._me = me = step.me
+        self._role = handlers.roles[me].name
+        #: The number of the boot that begins, or has begun, this life of the process.
+        self.boot = boot + (not has_booted)
+
+        # Real clocks never agree to the microsecond, and some code makes its ids from a reading.
+        restarts = boot - has_booted
+        self.timeline = Timeline(restarts * RESTART_TICKS + me * SKEW_TICKS)
+        #: Whether timers and messages keep to durations that the engines follow.
+        self._is_timed = handlers.is_synchronous or handlers.has_clocks
+        #: Whether each reading is a `float`, and whether the engines give its number.
+        self._has_floats = self._role in handlers.subject.numeric_roles  # type: ignore[attr-defined]
+        self.has_engine_clock = self._has_floats and handlers.has_clocks
+        self._engine_ticks = 0
+        #: Whether code has got the number of a time, which later readings must not fall behind.
+        self._has_shown_time = False
+        # Under synchrony a restart comes at a time that only the engines know.
+        if has_booted or (restarts and self._is_timed):
+            self.timeline.advance()
+        self._id_count = 0
+        self._seeded: set[random.Random] = set()
+
+        #: The errors for what the code has dropped without awaiting it, in the latest callback.
+        self.forgotten: list[ProtocolError] = []
+        bounds = Bounds(*handlers.replay_bounds)
+        self.counts = Counts(bounds, handlers.has_duplicates, not self.has_engine_clock)
+
+    def begin_event(self) -> None:
+        """Reads the clock of the engines for a new event, if they give one."""
+        if self.has_engine_clock:
+            self._engine_ticks = read_engine_clock(self.step)
+
+    def has_memory(self) -> bool:
+        """Returns true if later results depend on earlier ones, as ids that must not repeat do."""
+        has_read_clock = self._has_shown_time or self.has_engine_clock
+        return bool(self._id_count or self._seeded or has_read_clock)
+
+    def seconds(self, start: int) -> Any:
+        reading = self.last_seconds(start)
+        return float(reading) if self._has_floats else reading
+
+    def last_seconds(self, start: int) -> Any:
+        """Returns what the clock shows, without fixing any moment."""
+        if self.has_engine_clock:
+            return start + self._engine_ticks / TICKS
+        return _virtual.Time(self, {self.timeline.now: 1}, start)
+
+    def seconds_at(self, moment: int) -> float:
+        self._has_shown_time = True
+        earliest, latest = self.timeline.span(moment)
+        if earliest == latest:
+            return earliest / TICKS
+
+        # A search tries a very short wait, and a very long one.
+        ticks = earliest
+        is_open = latest - earliest > SHORT_WAIT_TICKS
+        if self._is_timed or (is_open and not (self._can_choose() or self._has_floats)):
+            self.need_numbers()
+        if is_open and self._can_choose():
+            longest = int(min(latest - earliest, LONG_WAIT_TICKS))
+            between = [longest // divisor for divisor in (2, 10, 100, 1000)]
+            waits = (SHORT_WAIT_TICKS, longest)
+            ticks += self._pick("any_of", waits, between, "values of the clock")
+        self.timeline.fix(moment, ticks)
+        return ticks / TICKS
+
+    def _can_choose(self) -> bool:
+        """Returns false within a predicate or a condition, which are no steps."""
+        return asyncio._get_running_loop() is not None and not self.step.is_in_condition
+
+    def holds(self, bound: Bound) -> bool:
+        known = self.timeline.decides(bound)
+        if known is not None:
+            return known
+
+        # Where delays have bounds, only the engines know which times are possible.
+        if self._is_timed or not self._can_choose():
+            self.need_numbers()
+        holds = bool(self.step.pick("any_of", (True, False)))
+        self.timeline.add(bound if holds else bound.negated())
+        return holds
+
+    def need_numbers(self) -> NoReturn:
+        error = NeedsNumbers("This needs the number of a time.", running_place())
+        error.role = self._role
+        error.is_timed = self._is_timed
+        self.step.refusal = self.step.refusal or error
+        raise error
+
+    def require_engine_clock(self) -> None:
+        """Lets the check start again unless the engines give it a clock with numbers."""
+        if not self.has_engine_clock:
+            self.need_numbers()
+
+    def choose(self, options: Sequence[Any], others: Sequence[Any] = ()) -> Any:
+        return self._pick("choose", options, others, "values of the random number")
+
+    def _pick(self, method: str, options: Sequence[Any], others: Sequence[Any], what: str) -> Any:
+        """Draws one of `options`, or goes beyond the bounds and takes one of the `others`."""
+        index = self.step.pick(method, range(len(options) + bool(others)))
+        if index < len(options):
+            return options[index]
+
+        # A second draw would multiply the steps that a search makes only to drop them.
+        self.counts.exceed(f"{len(options)} {what} at {shown(running_place())}")
+        return others[(self.timeline.now + len(self.step.draws) + self._me) % len(others)]
+
+    def unique_bytes(self, count: int) -> bytes:
+        self._id_count += 1
+        return hashlib.shake_128(f"{self._me} {self.boot} {self._id_count}".encode()).digest(count)
+
+    def process_id(self) -> int:
+        return 1000 * (self._me + 1) + self.boot
+
+    def seeded(self) -> set[random.Random]:
+        return self._seeded
+
+    def forget_coroutine(self, coroutine: Any) -> None:
+        message = f"{coroutine.__name__} is an async def, and this call of it is never awaited."
+        place = running_place() or (coroutine.cr_code.co_filename, coroutine.cr_code.co_firstlineno)
+        self.forgotten.append(ProtocolError(f"{message} Write await before it.", place))
+
+    def refuse(self, message: str) -> NoReturn:
+        self.step.refuse(message, running_place())
