@@ -46,6 +46,7 @@ from ._tasks import COUNTER, INCARNATION, REPEATED, Request, is_pending, unfreez
 
 #: The number of steps that are kept, to be run once more after the check.
 AUDITED_MAX = 200
+REPLAYS_AUDITED_MAX = 20
 
 #: Once that many are kept, one step in so many replaces an older one.
 AUDIT_INTERVAL = 64
@@ -129,8 +130,12 @@ class Driver(Handlers):
         except Suspended as suspended:
             return call.state, self.codec.freeze(()), suspended.args[0], None, READS_ME, *_UNTRACED
 
+        # A replay has repeated most of its steps already, and each further time is slow.
         self._steps += 1
-        if len(self._audited) < AUDITED_MAX:
+        if self.roles[call.me].is_replayed:
+            if len(self._audited) < REPLAYS_AUDITED_MAX:
+                self._audited.append((call, result))
+        elif len(self._audited) < AUDITED_MAX:
             self._audited.append((call, result))
         elif self._steps % AUDIT_INTERVAL == 0:
             self._audited[self._steps // AUDIT_INTERVAL % AUDITED_MAX] = (call, result)

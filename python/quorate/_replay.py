@@ -373,7 +373,8 @@ class Replayer:
         foreign = [index for index, mark in enumerate(live.marks) if mark.is_foreign]
         # The step that has chosen the last stop could have chosen each later one too.
         was_offered = self._goes_on(call) and history is not None and history.is_chosen_stop
-        if len(foreign) < 2 or was_offered:
+        # Each step of a loop that spins ends with a stop anyway. The first one tells of the bound.
+        if len(foreign) < 2 or was_offered or (live.is_spinning and self._goes_on(call)):
             return usual
 
         # After its last foreign callback, an event might as well come when the loop is idle.
