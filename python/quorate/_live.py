@@ -544,12 +544,12 @@ class Live:
         # The exception may be in a variable, or in a list or a group of exceptions in one.
         things: list[Any] = [task.get_coro() for task in self._loop.tasks]
         seen = set()
-        kinds = (types.CoroutineType, types.AsyncGeneratorType, types.GeneratorType, BaseException)
+        kinds = (types.CoroutineType, types.AsyncGeneratorType, types.GeneratorType, types.FrameType)
         for thing in things:
             if thing is error:
                 return True
             cls = type(thing)
-            is_container = issubclass(cls, (*kinds, list, tuple))
+            is_container = issubclass(cls, (*kinds, BaseException, list, tuple))
             is_of_asyncio = cls.__module__.startswith("asyncio.") or "async_generator" in str(cls)
             if id(thing) not in seen and (is_container or is_of_asyncio):
                 seen.add(id(thing))
