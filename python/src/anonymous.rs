@@ -13,7 +13,7 @@ use quorate::threshold::voting::machine::{Answer, Event, Machine, Pattern, Reply
 use crate::declaration::EACH;
 use crate::session::{Session, announced};
 
-const STOPPED: &str = "the question was stopped";
+const STOPPED: &str = "the check was stopped";
 
 struct PythonMachine {
     session: Arc<Session>,
@@ -22,7 +22,7 @@ struct PythonMachine {
 }
 
 impl PythonMachine {
-    /// Calls a method with one argument in JSON. Returns `None` if the question was stopped.
+    /// Calls a method with one argument in JSON. Returns `None` if the check was stopped.
     fn call(&self, method: &str, argument: &serde_json::Value) -> Option<String> {
         announced("a handler", || {
             self.session.call(|py| {

@@ -28,7 +28,7 @@ pub(crate) fn symbolic_code(session: Arc<Session>, extract: Py<PyAny>) -> Symbol
         let extracted = announced("a handler", || {
             session.call(|py| extract.bind(py).call1((names,))?.extract::<Extracted>())
         });
-        let (text, messages) = extracted.ok_or("the question was stopped")?;
+        let (text, messages) = extracted.ok_or("the check was stopped")?;
         let Some(messages) = messages else { return Err(text) };
 
         let mut automaton: Automaton =

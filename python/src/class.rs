@@ -95,7 +95,7 @@ pub(crate) fn in_session<T>(
         return Err(error.into());
     }
     if session.is_stopped() {
-        return Err(Error::Unfinished("the question was stopped".into()).into());
+        return Err(Error::Unfinished("the check was stopped".into()).into());
     }
 
     match result {

@@ -90,7 +90,7 @@ fn configure<C: Send + Sync + 'static>(
             let audit_interval = driver.getattr("reuse_audit_interval")?.extract()?;
             Ok((driver.getattr("rounds")?.extract()?, audit_interval, driver.unbind()))
         });
-        let (rounds, audit_interval, driver) = made.ok_or("the question was stopped")?;
+        let (rounds, audit_interval, driver) = made.ok_or("the check was stopped")?;
         let table = StepTable::new(
             Arc::clone(&session),
             Arc::clone(&declaration),

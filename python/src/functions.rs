@@ -173,6 +173,17 @@ fn keyword(key: &Key) -> String {
     key.name.replace('-', "_")
 }
 
+/// Lists the keywords that "check", "sweep" or "run" takes from the command's options.
+///
+/// Each comes with its arity, such as "Flag", and with its words if it takes no other text. A test
+/// compares this list with the types in `_options.py`.
+#[pyfunction]
+pub(crate) fn keywords(method: &str) -> PyResult<Vec<(String, String, Vec<&'static str>)>> {
+    let method = Method::from_word(method).map_err(|why| exception(Error::question(why)))?;
+    let keys = KEYS.iter().filter(|key| key.name != "protocol" && key.applies_to(method));
+    Ok(keys.map(|key| (keyword(key), format!("{:?}", key.arity), (key.choices)())).collect())
+}
+
 /// Reads a check of the protocol or scenario `name`, with the keywords of a JSON object.
 fn read(
     catalogue: &Catalogue,

@@ -136,5 +136,7 @@ mod _core {
     #[pymodule_export]
     use super::codec::{Aliased, Codec, Frozen, OrderObserved, TooDeep};
     #[pymodule_export]
-    use super::{functions::Engine, judge, run_quorate, run_quorate_test};
+    use super::functions::{Engine, keywords};
+    #[pymodule_export]
+    use super::{judge, run_quorate, run_quorate_test};
 }

@@ -102,7 +102,7 @@ const REFUSED: [&str; 15] = [
     "smtlib",
 ];
 
-/// Somebody's library behind an adapter. `docs/implementers.md` shows how to write one.
+/// Somebody's library behind an adapter. `docs/how-to/write-an-adapter.md` shows how to write one.
 ///
 /// ```no_run
 /// use quorate::{Adapter, Question};

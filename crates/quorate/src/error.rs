@@ -66,7 +66,7 @@ pub enum Error {
     /// Two engines disagree, or Quorate has another bug. A nondeterministic handler causes this
     /// too.
     #[error(
-        "Quorate has a defect, and gives no verdict: {0}. Please report this, with your question. \
+        "Quorate has a defect, and gives no verdict: {0}. Please report this, with your command. \
          If the protocol is yours, check first: handlers must be deterministic, and `Eq` and \
          `Hash` must cover all that a handler reads."
     )]

@@ -226,7 +226,7 @@ pub(crate) enum OpenReason {
     #[display("a trace does not show the global state")]
     NoGlobalState,
     #[display(
-        "a counterexample was found, but could not be repeated with the real durations of timers \
+        "a counterexample was found, but could not be replayed with the real durations of timers \
         and messages, so it may not be a bug"
     )]
     Untimely,
@@ -253,12 +253,12 @@ pub(crate) enum OpenReason {
     )]
     Unconfirmed,
     #[display(
-        "it is unknown whether the group works again after its faults have ended, because most \
+        "it is unknown whether the cluster works again after its faults have ended, because most \
         runs were cut off first: look for endless messages, or shorten its longest timer"
     )]
     Unrecovered,
     #[display(
-        "the nodes must agree once the faults have ended and the group is quiet, but no run came \
+        "the nodes must agree once the faults have ended and the cluster is quiet, but no run came \
         that far: search longer, as with --budget 60s"
     )]
     NothingCompared,

@@ -1,5 +1,5 @@
 /* The loop of an adapter for `quorate check --node`. Copy this file beside yours, and include it
- * once, before any other header. The lines are described in docs/line-protocol.md.
+ * once, before any other header. The lines are described in docs/reference/line-protocol.md.
  *
  * The adapter keeps one node for each member, of which there are at most QUORATE_NODES_MAX. Each
  * must be deterministic, and share nothing with the others. Messages and disks are blocks of bytes

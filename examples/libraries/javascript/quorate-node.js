@@ -1,4 +1,4 @@
-// The loop of an adapter for `quorate check --node`: see docs/line-protocol.md.
+// The loop of an adapter for `quorate check --node`: see docs/reference/line-protocol.md.
 //
 // `boot(me, n, disk, out)` returns a node with `receive(from, message)`, `timer(name)`,
 // `task(name)`, `call(name, id, member)` and `describe()`, which returns the disk. Each may return

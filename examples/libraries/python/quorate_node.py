@@ -1,6 +1,6 @@
 """The loop of an adapter for `quorate check --node`. Copy this file beside yours.
 
-Derive from `Node` or `AsyncNode`, and call `serve`. The lines are described in docs/line-protocol.md.
+Derive from `Node` or `AsyncNode`, and call `serve`. The lines are described in docs/reference/line-protocol.md.
 """
 
 import asyncio

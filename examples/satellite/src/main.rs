@@ -1,8 +1,8 @@
 //! Four boards of a satellite agree on an order despite bit flips.
 //!
 //! The same program runs on a computer (`cargo run -p satellite`) and on a Cortex-M4
-//! microcontroller; `docs/embedded.md` has the build command. It uses only `no_std` crates: the
-//! protocol that `quorate check om` checks, and the codes that `--protect` names.
+//! microcontroller; `docs/how-to/bit-flips.md` has the build command. It uses only `no_std` crates:
+//! the protocol that `quorate check om` checks, and the codes that `--protect` names.
 #![cfg_attr(target_os = "none", no_std, no_main)]
 
 extern crate alloc;

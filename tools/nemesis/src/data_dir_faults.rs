@@ -127,7 +127,7 @@ fn expected_message(fault: DataDirFault, hides: bool) -> &'static str {
         DataDirFault::Older | DataDirFault::Emptied if hides => "the others refuse this process",
         DataDirFault::Older => "it is an older copy",
         DataDirFault::Emptied => "has no log there",
-        DataDirFault::Foreign => "in group",
+        DataDirFault::Foreign => "in cluster",
     }
 }
 

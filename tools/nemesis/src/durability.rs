@@ -54,7 +54,7 @@ impl LocalCluster {
         }
         if pids.len() != usize::from(NODES) {
             let _ = child.wait();
-            return Err("the group does not start".into());
+            return Err("the cluster does not start".into());
         }
         let config = Config::read(&folder.join("p0.toml")).map_err(|error| error.to_string())?;
         let clients = config.members.into_iter().map(|one| one.clients).collect();

@@ -96,7 +96,8 @@ struct NemesisArgs {
     #[arg(long, value_enum, default_value_t = Format::Text)]
     format: Format,
     /// Run this many power cuts of a three-node `quorate up` cluster, and count how many of 60
-    /// acknowledged writes survive. Prints a row of the table in docs/durability.md
+    /// acknowledged writes survive. Prints a row of the table in
+    /// docs/explanation/store-durability.md
     #[arg(long, value_name = "TIMES", conflicts_with_all = ["scenarios", "quick", "peer"])]
     durability: Option<u32>,
     /// Exit successfully if network namespaces or disk images are unavailable

@@ -69,7 +69,9 @@ impl ScenarioReport {
         if let Some(cuts) = self.scenario.kind.recovery_bound().map(|_| nemesis.recoveries.len()) {
             let skipped = match nemesis.skipped {
                 0 => String::new(),
-                count => format!("; {count} were not made, since the group was not ready for one"),
+                count => {
+                    format!("; {count} were not made, since the cluster was not ready for one")
+                }
             };
             self.notes.push(format!("cuts: {cuts}{skipped}"));
         }

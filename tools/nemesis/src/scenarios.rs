@@ -124,7 +124,7 @@ pub(crate) const ALL: &[FaultScenario] = &[
     misplaced(
         "folder-foreign",
         DataDirFault::Foreign,
-        "a node has the folder of another group's node",
+        "a node has the folder of another cluster's node",
     ),
     power("power-cut-one", PowerCutScope::One, "one node loses power, and its unsynced data"),
     power("power-cut-majority", PowerCutScope::Majority, "two of three lose power at one moment"),

@@ -29,19 +29,19 @@ pub(crate) enum Command {
     New(crate::new::NewArgs),
     /// Simulate one run, draw it, and check the requirements
     Run(AskArgs),
-    /// Model-check all runs: find a violation, or prove there is none
+    /// Search all runs for a counterexample, or prove there is none
     Check(AskArgs),
     /// Simulate many random runs, and minimise one that fails
     Sweep(AskArgs),
     /// Show published bugs in protocols, and their repairs
     Errata(course::errata::ErrataArgs),
-    /// Repeat a saved run step by step
+    /// Replay a saved run step by step
     Replay(ReplayArgs),
     /// Prove that some algorithm solves a problem, or that none does
     Prove(crate::prove::ProveArgs),
     /// Find the cheapest sufficient protection against flipped bits
     Harden(crate::harden::args::HardenArgs),
-    /// Solve an exercise: find a violating run, or say there is none
+    /// Solve an exercise: find a counterexample, or say there is none
     Exercise(course::exercises::ExerciseArgs),
     /// Give points for links from the lab, or for solutions in Python
     ///

@@ -24,8 +24,9 @@ pub(crate) struct AskArgs {
     pub(crate) question: QuestionArgs,
     /// Check a library: the command of its adapter
     ///
-    /// It takes the place of the protocol. docs/implementers.md shows how to write an adapter.
-    #[arg(long, value_name = "COMMAND", help_heading = "Question", value_parser = adapter)]
+    /// It takes the place of the protocol. docs/how-to/write-an-adapter.md shows how to write an
+    /// adapter.
+    #[arg(long, value_name = "COMMAND", help_heading = "What to check", value_parser = adapter)]
     node: Option<Adapter>,
     #[command(flatten)]
     pub(crate) output: OutputArgs,

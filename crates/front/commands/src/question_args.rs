@@ -85,7 +85,7 @@ fn option(key: &'static Key) -> Arg {
 
     let heading = match key.section {
         _ if key.name == "traitor" => "Model",
-        Section::Size | Section::Subject => "Question",
+        Section::Size | Section::Subject => "What to check",
         Section::Model | Section::Bounds => "Model",
         Section::Script => "Events of a run",
 

@@ -185,7 +185,7 @@ impl<'c> Name<'c> {
         let given = &self.given;
         let mut text = match choices.is_empty() {
             true => format!("{command} has nothing for {given:?}. Try"),
-            false => format!("{given:?} is a topic, and not one question. Choose"),
+            false => format!("{given:?} is a topic with several commands. Choose"),
         };
         choices.extend(self.commands());
         text.extend(choices.iter().map(|choice| format!("\n  quorate {choice}")));

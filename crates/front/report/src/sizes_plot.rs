@@ -34,7 +34,7 @@ pub(super) fn svg(title: &str, sizes: &BTreeMap<(u16, u16), SizeStatus>) -> Stri
     let mut left = 31;
     for (status, text) in [
         (SizeStatus::Proved, "proved"),
-        (SizeStatus::Violated, "a run breaks it"),
+        (SizeStatus::Violated, "counterexample"),
         (SizeStatus::Open, "neither is known"),
     ] {
         if sizes.values().any(|it| *it == status) {

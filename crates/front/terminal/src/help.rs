@@ -20,9 +20,9 @@ const EXIT_CODES_HELP: &str = "Exit codes:
    3  a file is unreadable, malformed or incompatible
   10  agreement or another safety requirement is violated
   11  validity is violated
-  12  termination is violated
+  12  termination or another liveness requirement is violated
   20  no verdict: the time or the memory was used up
-  70  an error in quorate
+  70  a bug in quorate
 With --expect: 0 if the verdict is as expected, else 1.";
 
 /// A command's name and two examples, each a description and a command line. `$0` stands for the

@@ -15,7 +15,8 @@ use crate::{sequential, verify};
 const SCHEMA: &str = "quorate/certificate";
 const VERSION: u32 = 2;
 
-/// The evidence for the verdict on one history. docs/histories.md describes its JSON.
+/// The evidence for the verdict on one history. docs/reference/consistency-models.md describes its
+/// JSON.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Certificate {

@@ -46,7 +46,8 @@ impl HistoryQuery {
     ///
     /// # Errors
     ///
-    /// Fails if docs/history-formats.md does not define it, or it needs more than `limits.bytes`.
+    /// Fails if docs/reference/history-formats.md does not define it, or it needs more than
+    /// `limits.bytes`.
     pub fn read(&self, mut file: impl Read) -> Result<Recording, ReadError> {
         let (mut pairing, mut history) = (Pairing::default(), History::EMPTY);
         let (mut table, mut object, mut bytes) = (TransactionsBuilder::default(), self.object, 0);

@@ -34,7 +34,7 @@ enum Command {
     /// one at a time, so a seed reproduces a run exactly if the nodes use no timers.
     #[cfg(unix)]
     Drive(drive::args::DriveArgs),
-    /// Repeat a run that `drive` has saved
+    /// Replay a run that `drive` has saved
     #[cfg(unix)]
     Replay(drive::args::ReplayArgs),
     #[command(flatten)]

@@ -80,7 +80,7 @@ pub(crate) fn extract(
             text!(
                 "write it with ThresholdRounds or ThresholdHandlers, and in Rust call \
                 with_automaton on it; for consensus with ballots, use ballot_above in Python, and \
-                VotingHandlers and with_voters in Rust (see docs/all-sizes.md)"
+                VotingHandlers and with_voters in Rust (see docs/how-to/unbounded-proofs.md)"
             )
         };
         refuse!(

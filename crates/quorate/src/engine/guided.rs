@@ -88,7 +88,7 @@ impl fmt::Display for GuidedSearch {
         out.write_str(match self.method {
             Method::RandomRuns => "random runs",
             Method::Walks => "random walks",
-            Method::SplitBrain => "walks with a split group",
+            Method::SplitBrain => "walks with a partition",
             Method::Scenes => "scenes",
             Method::NarrowScenes => "scenes with one client",
             Method::LongRuns => "long runs",

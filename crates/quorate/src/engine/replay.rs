@@ -36,7 +36,7 @@ use crate::script::{Event, Script, read_event, read_id};
 pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
     if trace.header.observed {
         refuse!(
-            "it is a run of real processes, which cannot be repeated: save a simulated one with \
+            "it is a run of real processes, which cannot be replayed: save a simulated one with \
              `method = run`"
         );
     }

@@ -406,7 +406,7 @@ impl Experiment {
         match result {
             Ok(done) => done.map_err(|why| Error::key("set", why)),
             Err(panic) => {
-                refuse!("{} cannot be set up for this question: it {panic}", self.descriptor.name)
+                refuse!("{} cannot be set up with these options: it {panic}", self.descriptor.name)
             }
         }
     }

@@ -99,7 +99,8 @@ impl Experiment {
         }
     }
 
-    /// Returns what the durations of timers and messages mean (see "Time" in docs/model.md).
+    /// Returns what the durations of timers and messages mean (see "Time" in
+    /// docs/reference/fault-model.md).
     fn durations(&self) -> Durations {
         if self.question.search.untimed || self.descriptor.in_rounds {
             return Durations::Ignored;

@@ -275,7 +275,7 @@ fn only_guided(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     };
     let steers_search = *switches != harmless || asked.scope.infinite_runs != InfiniteRuns::USUAL;
     if has_bounds || steers_search || asked.resources.sharing.is_some() {
-        refuse!("guided" => "only a search of every run can answer this question: leave out \
+        refuse!("guided" => "only a search of every run can do this check: leave out \
             `guided`, or the options that bound or steer that search");
     }
 

@@ -64,7 +64,7 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     }
     let in_neighbours = neighbours.iter().map(|group| asked.question.clone().group(*group));
     for question in in_neighbours.chain(claims_with_a_parameter(asked, &neighbours)) {
-        search_if_clean(scheduler, "other group", &asked.with(question)?)?;
+        search_if_clean(scheduler, "other size", &asked.with(question)?)?;
     }
 
     // 3. The other values of the parameters.
@@ -99,7 +99,7 @@ fn sample_larger_groups(scheduler: &mut Scheduler, asked: &Experiment) -> Result
         // The user has not asked for this group, so it is no error if the protocol refuses it.
         let Ok(larger) = asked.with(asked.question.clone().group(group)) else { continue };
         if scheduler.ledger.is_clean() && RoundsRunner::new(&larger).is_ok() {
-            scheduler.run("larger group", &larger, Engine::Sample, Some(LARGER_GROUP_WORK))?;
+            scheduler.run("larger size", &larger, Engine::Sample, Some(LARGER_GROUP_WORK))?;
         }
     }
     Ok(())

@@ -1,5 +1,5 @@
 //! Asks generated protocols through [`quorate::ask`], with options drawn at random, and compares
-//! each answer with the reference checker (`docs/verification.md`).
+//! each answer with the reference checker (`docs/explanation/verification.md`).
 //!
 //! With `SOAK_SEED=7`, the first case is that of seed 7.
 #![expect(clippy::print_stdout, reason = "each disagreement is reported")]

@@ -96,7 +96,7 @@ impl LocalNodeProcess {
 pub fn checked_size(nodes: u16) -> Result<u16, CommandError> {
     match nodes {
         1..=64 => Ok(nodes),
-        _ => Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3")),
+        _ => Err(CommandError::usage("a cluster has between 1 and 64 processes: --nodes 3")),
     }
 }
 

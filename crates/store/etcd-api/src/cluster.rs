@@ -41,8 +41,8 @@ fn change_error(reason: MemberChangeError, operation: &str) -> Status {
             "etcdserver: can only promote a learner member which is in sync with leader",
         ),
         MemberChangeError::StaticMembership => Status::unimplemented(format!(
-            "{operation} is not offered by this server: the members of its group are fixed. To \
-             change them, restore a backup as a new group"
+            "{operation} is not offered by this server: the members of its cluster are fixed. To \
+             change them, restore a backup as a new cluster"
         )),
     }
 }

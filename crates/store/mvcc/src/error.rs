@@ -74,7 +74,7 @@ impl fmt::Display for Error {
             Self::TooManyLearners => "too many learner members in cluster",
             Self::NotLearner => "can only promote a learner member",
             Self::MemberSlotsExhausted => {
-                "this group has had as many members as it can: make a new one from a backup"
+                "this cluster has had as many members as it can: make a new one from a backup"
             }
             Self::NoSpace => "mvcc: database space exceeded",
             Self::ResponseTooLarge => "the answer would have more than 2 GiB: ask for fewer keys",

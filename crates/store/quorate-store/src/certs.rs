@@ -25,7 +25,7 @@ pub(crate) struct CertsArgs {
     /// For simplex, the number of gateways besides; all processes also get keys to sign with
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..64))]
     gateways: Option<u16>,
-    /// The identifier of the group, in hexadecimal digits [default: random]
+    /// The identifier of the cluster, in hexadecimal digits [default: random]
     #[arg(long, value_name = "HEX")]
     cluster: Option<String>,
     /// Create a certificate for serving clients at these hosts instead: localhost,127.0.0.1
@@ -73,12 +73,12 @@ pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
     };
     let all = args.nodes.saturating_add(args.gateways.unwrap_or(0));
     if args.nodes == 0 || all > 64 {
-        return Err(CommandError::usage("a group has between 1 and 64 processes: --nodes 3"));
+        return Err(CommandError::usage("a cluster has between 1 and 64 processes: --nodes 3"));
     }
     make_certificates(&args.folder, cluster, all).map_err(|error| to_failure(&error))?;
     let (folder, last) = (args.folder.display(), all - 1);
     quorate_terminal::output::print(&format!(
-        "Certificates of p0 to p{last} in group {cluster:x} are in {folder}, good for ten \
+        "Certificates of p0 to p{last} in cluster {cluster:x} are in {folder}, good for ten \
          years.\n\nEach process needs ca.pem and its own two files, p0.pem and p0.key for p0, and \
          in its file:\n\n  cluster = \"{cluster:x}\"\n  certificates = \"{folder}\"\n\nKeep \
          ca.key away from all of them: it signs further certificates, with --member.\n"
@@ -103,7 +103,7 @@ fn for_clients(args: &CertsArgs) -> Result<u8, CommandError> {
     let mut text = format!("Certificates for clients are in {shown}, good for ten years.\n");
     if !args.server.is_empty() {
         text += &format!(
-            "\nTo start a group with them:\n\n  {program} up raft --cert-file {shown}/server.pem \
+            "\nTo start a cluster with them:\n\n  {program} up raft --cert-file {shown}/server.pem \
              --key-file {shown}/server.key --trusted-ca-file {shown}/clients.pem\n",
             program = name()
         );

@@ -119,7 +119,7 @@ impl MemberList {
         let list = list.map_err(|status| format!("fails: {}", status.message()))?.into_inner();
         let cluster = list.header.map_or(0, |header| header.cluster_id);
         if expected.is_some_and(|expected| expected != cluster) {
-            return Err(format!("is of another group, {cluster:x}"));
+            return Err(format!("is of another cluster, {cluster:x}"));
         }
         let numbered = |number| {
             let member = list.members.iter().find(|member| member.id == member_id(cluster, number));

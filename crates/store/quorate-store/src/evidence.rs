@@ -17,7 +17,7 @@ const FILE_BYTES_MAX: u64 = 1 << 16;
 pub(crate) struct EvidenceArgs {
     /// A file of evidence, as `status` names it
     file: PathBuf,
-    /// The group's public.toml, or its folder; take a copy that you trust
+    /// The cluster's public.toml, or its folder; take a copy that you trust
     #[arg(long, value_name = "FILE")]
     keys: PathBuf,
 }

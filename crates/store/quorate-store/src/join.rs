@@ -21,7 +21,7 @@ use quorate_terminal::output::print;
 /// The command-line options of `join`, which adds a new member to a running cluster.
 #[derive(Args, Debug)]
 pub(crate) struct JoinArgs {
-    /// The configuration file of any process of the group, as written by `up --keep`
+    /// The configuration file of any process of the cluster, as written by `up --keep`
     #[arg(value_name = "FILE")]
     group: PathBuf,
     /// The folder for the new process's configuration and data [default: that of FILE]
@@ -45,7 +45,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<u8, CommandError> {
     let group = Config::read(&args.group).map_err(|error| to_failure(&error))?;
     if group.member_slots.is_none() {
         return Err(CommandError::usage(format!(
-            "{} is for a group with fixed membership: make a new one with `quorate backup` and \
+            "{} is for a cluster with fixed membership: make a new one with `quorate backup` and \
              `quorate restore`",
             args.group.display()
         )));
@@ -75,7 +75,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<u8, CommandError> {
     let role = if args.learner { "learns" } else { "votes" };
     let start = format!("{} serve --config {}", name(), at.display());
     print(&format!(
-        "p{number} is member {id:x} of the group. It {role} once it runs and has all data:\n\n  \
+        "p{number} is member {id:x} of the cluster. It {role} once it runs and has all data:\n\n  \
          {start}\n"
     ))?;
     let keys = config.certificates.map(|keys| folder.join(keys));
@@ -120,7 +120,7 @@ fn member_config(
     let cluster = added.header.as_ref().map_or(0, |header| header.cluster_id);
     let number = |id: u64| (0..MEMBER_SLOTS_MAX).find(|number| member_id(cluster, *number) == id);
     let own = added.member.as_ref().and_then(|member| number(member.id)).ok_or_else(|| {
-        CommandError::internal("the group has added a member without a number: end this group")
+        CommandError::internal("the cluster has added a member without a number: end this cluster")
     })?;
     let none = || MemberAddresses { peers: String::new(), clients: String::new() };
     let mut all: Vec<MemberAddresses> = (0..=own).map(|_| none()).collect();

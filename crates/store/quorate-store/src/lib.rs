@@ -43,7 +43,7 @@ struct Cli {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Start a group of real processes on this machine
+    /// Start a cluster of real processes on this machine
     ///
     /// A protocol that drives the key-value store serves clients until Ctrl-C. Any other protocol
     /// makes one decision, and that run is judged.
@@ -54,27 +54,27 @@ enum Command {
         #[arg(long)]
         config: PathBuf,
     },
-    /// Run one process of a real group
+    /// Run one process of a real cluster
     Serve(ServeArgs),
-    /// Serve clients from a group whose members may lie (experimental)
+    /// Serve clients from a cluster whose members may lie (experimental)
     ///
     /// A gateway is a replica without a vote, to run beside its clients. It applies only blocks
     /// that a quorum has signed, and answers from its own copy of the store.
     Gateway(ServeArgs),
-    /// Run a member that lies, in a group that `up --traitor` has made
+    /// Run a member that lies, in a cluster that `up --traitor` has made
     #[command(hide = true)]
     Traitor(ServeArgs),
     /// Check with public keys that a member has lied
     Evidence(EvidenceArgs),
-    /// Show the state of the processes of a real group
+    /// Show the state of the processes of a real cluster
     Status(StatusArgs),
-    /// Add a process to a group that runs
+    /// Add a process to a cluster that runs
     Join(JoinArgs),
-    /// Save the store of a group to a file, in etcd's format
+    /// Save the store of a cluster to a file, in etcd's format
     Backup(BackupArgs),
-    /// Make a new group from such a file
+    /// Make a new cluster from such a file
     Restore(RestoreArgs),
-    /// Create the certificates with which the processes of a group identify themselves
+    /// Create the certificates with which the processes of a cluster identify themselves
     Certs(CertsArgs),
     #[command(flatten)]
     Docs(DocsCommand),
@@ -98,7 +98,7 @@ const EXAMPLES: &[CommandExamples] = &[
     (
         "gateway",
         [
-            ("The gateway of a group of four members", "$0 gateway --config store/p4.toml"),
+            ("The gateway of a cluster of four members", "$0 gateway --config store/p4.toml"),
             ("Start it for the first time", "$0 gateway --config p4.toml --new"),
         ],
     ),
@@ -112,7 +112,7 @@ const EXAMPLES: &[CommandExamples] = &[
     (
         "status",
         [
-            ("The group that `up --keep store` started", "$0 status store"),
+            ("The cluster that `up --keep store` started", "$0 status store"),
             ("By address", "$0 status --endpoints 127.0.0.1:2379"),
         ],
     ),
@@ -136,8 +136,8 @@ const EXAMPLES: &[CommandExamples] = &[
     (
         "restore",
         [
-            ("A new group of three", "$0 restore store.db --data store"),
-            ("From the last folder that is left", "$0 restore group/p0 --data store"),
+            ("A new cluster of three", "$0 restore store.db --data store"),
+            ("From the last folder that is left", "$0 restore cluster/p0 --data store"),
         ],
     ),
     (

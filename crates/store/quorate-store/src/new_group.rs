@@ -70,7 +70,7 @@ impl NewClusterSettings<'_> {
                 self.protocol
             ),
             () if gateways == 0 || nodes.saturating_add(gateways) > MEMBER_SLOTS_MAX => {
-                "a group on simplex has a gateway at least, and 64 processes at most".into()
+                "a cluster on simplex has a gateway at least, and 64 processes at most".into()
             }
             () if numbers.last() >= Some(&nodes) || numbers.len() < self.traitors.len() => {
                 format!("--traitor names each of the members p0 to p{} once at most", nodes - 1)
@@ -80,8 +80,8 @@ impl NewClusterSettings<'_> {
         Err(CommandError::usage(refusal))
     }
 
-    /// Returns the configurations of a group in `folder` with a new cluster ID, each with the path
-    /// of its file. Only the signing keys are written; [`initialise`] writes the rest.
+    /// Returns the configurations of a cluster in `folder` with a new cluster ID, each with the
+    /// path of its file. Only the signing keys are written; [`initialise`] writes the rest.
     pub(super) fn configs(&self, folder: &Path) -> Result<Vec<(Config, PathBuf)>, CommandError> {
         let set = parse_settings(self.set)?;
         let gateways = self.checked_gateways()?;

@@ -25,7 +25,7 @@ impl OldSettings {
         Ok(Self { config, file: file.into() })
     }
 
-    /// Searches the two folders above a data folder for a configuration of its group, and prefers
+    /// Searches the two folders above a data folder for a configuration of its cluster, and prefers
     /// that of its own process. Names do not count, since the data folder may have been renamed.
     pub(super) fn find(data: &Path, owner: &FolderReport) -> Option<Self> {
         let paths = [std::path::absolute(data), data.canonicalize()];
@@ -49,7 +49,7 @@ impl OldSettings {
     }
 
     /// Copies the settings into `new`, whose file will be in `folder`. The identity, the addresses
-    /// and the size of the group stay those of `new`, and injected faults are left behind.
+    /// and the size of the cluster stay those of `new`, and injected faults are left behind.
     pub(super) fn apply(&self, new: &mut Config, folder: &Path) -> Result<(), CommandError> {
         let mut old = self.config.clone();
         old.rebase(parent_dir(&self.file), folder).map_err(system_error)?;
@@ -81,7 +81,7 @@ impl OldSettings {
         Some(format!("{host}:{port}"))
     }
 
-    /// Says in sentences which settings a new group on `protocol` has got, and which it has not.
+    /// Says in sentences which settings a new cluster on `protocol` has got, and which it has not.
     pub(super) fn describe(&self, protocol: &str) -> String {
         let mut text = format!("It has the settings of {}", self.file.display());
         text += match &self.config.clients {

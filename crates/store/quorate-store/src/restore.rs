@@ -40,12 +40,12 @@ const CERTIFICATES: &str = "certificates";
 /// The command-line options of `restore`, which creates a new cluster from a backup.
 #[derive(Args, Debug)]
 pub(crate) struct RestoreArgs {
-    /// A backup, or the data folder of one stopped process, such as group/p0
+    /// A backup, or the data folder of one stopped process, such as cluster/p0
     ///
     /// A backup is a file written by `quorate backup` or `etcdctl snapshot save`. The folder may be
     /// that of a member, of a gateway, or of etcd. It is not changed.
     file: PathBuf,
-    /// The folder for the new group; it must not exist, or be empty
+    /// The folder for the new cluster; it must not exist, or be empty
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
     /// Take over the settings, such as TLS, of this old file [default: that of the folder]
@@ -71,7 +71,7 @@ pub(crate) struct RestoreArgs {
     quota: Option<ByteSize>,
     /// Raise the revision by this number [default: to a number from the clock]
     ///
-    /// The result must exceed every revision that clients have seen, also of groups that were
+    /// The result must exceed every revision that clients have seen, also of clusters that were
     /// restored earlier. They then get a compaction error and reread everything. With 0, revisions
     /// would be reused, and those clients would miss changes.
     #[arg(long, value_name = "N")]
@@ -172,9 +172,9 @@ fn first_revision(last: u64, raise: Option<u64>) -> Result<(u64, &'static str), 
 }
 
 const LONG_REVISION_WARNING: &str = "\nIts revisions were too long already for clients in Lua, \
-    which keep 14 digits. For those, copy the keys into a group that starts empty.";
+    which keep 14 digits. For those, copy the keys into a cluster that starts empty.";
 const RAISE_WARNING: &str = "\nWith --raise, it is up to you that no restore reuses a revision.";
-const NO_SETTINGS_WARNING: &str = "WARNING: no old settings were found. The new group has no TLS \
+const NO_SETTINGS_WARNING: &str = "WARNING: no old settings were found. The new cluster has no TLS \
     for clients, and asks for no client certificate. It lacks [service] too, and so automatic \
     compaction. To take the settings over, restore with --like FILE.";
 
@@ -216,7 +216,7 @@ impl OldGroup {
         Ok((Self { settings, keys, voters }, caveat))
     }
 
-    /// Returns the protocol and the size of the new group: as the options say, or else as before.
+    /// Returns the protocol and the size of the new cluster: as the options say, or else as before.
     fn successor<'a>(
         &'a self,
         args: &'a RestoreArgs,
@@ -243,7 +243,7 @@ impl OldGroup {
         })
     }
 
-    /// Writes the new group to `folder`. Returns true if its processes have certificates.
+    /// Writes the new cluster to `folder`. Returns true if its processes have certificates.
     fn create_successor(
         &self,
         (group, addresses): (&NewClusterSettings<'_>, &[MemberAddresses]),
@@ -355,7 +355,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
         ),
     };
     print(&format!(
-        "A new group is in {folder}, with {saved}. It goes on from revision {revision}.\n\
+        "A new cluster is in {folder}, with {saved}. It goes on from revision {revision}.\n\
          {caveat}\n\n{settings}\n{links}\n\n{start}\n"
     ))?;
     Ok(exit::AS_EXPECTED)

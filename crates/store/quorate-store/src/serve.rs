@@ -20,9 +20,9 @@ pub(crate) struct ServeArgs {
     /// The configuration file of the process, as written by `up --keep`
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// The group is new: create an empty log
+    /// The cluster is new: create an empty log
     ///
-    /// Never use it for a process that ran before: it would forget its promises, and the group
+    /// Never use it for a process that ran before: it would forget its promises, and the cluster
     /// could lose confirmed writes.
     #[arg(long)]
     new: bool,

@@ -73,7 +73,7 @@ pub(super) struct MemberStatus {
     is_full: bool,
     /// The member's warnings about a stall or a slow disk.
     warnings: Vec<String>,
-    /// Its part in a group whose members may lie, where nobody leads.
+    /// Its part in a cluster whose members may lie, where nobody leads.
     part: Option<&'static str>,
 }
 
@@ -173,8 +173,8 @@ fn judge_members(
         let (file, keys) = (file.display(), public.as_deref().unwrap_or(folder).display());
         format!("ALARM: {evidence}. To check that:\n  {} evidence {file} --keys {keys}\n", name())
     };
-    let too_many = "ALARM: more members have lied than the group tolerates. Its processes may have \
-                    applied different commands, and serve no more\n";
+    let too_many = "ALARM: more members have lied than the cluster tolerates. Its processes may \
+                    have applied different commands, and serve no more\n";
     let too_many = (convicted.len() > keys.voters().f.into()).then(|| too_many.into());
     convicted.iter().map(alarm).chain(too_many).collect()
 }

@@ -125,8 +125,8 @@ fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), Co
     let each: Vec<String> =
         names.iter().zip(&by).map(|(name, by)| format!("{name} is process {by}")).collect();
     Err(CommandError::file(format!(
-        "the group in {shown} is already running: {}. To inspect it: {} status {shown}. To end it: \
-         kill {}",
+        "the cluster in {shown} is already running: {}. To inspect it: {} status {shown}. To end \
+         it: kill {}",
         each.join(", "),
         name(),
         by.join(" ")
@@ -148,7 +148,7 @@ fn refuse_other_parameters(
         return Ok(());
     }
     Err(CommandError::usage(format!(
-        "the group in {} keeps the parameters with which it was made: leave out -f and --set, or \
+        "the cluster in {} keeps the parameters with which it was made: leave out -f and --set, or \
          name another folder",
         folder.display()
     )))
@@ -166,7 +166,7 @@ fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>,
     let n = keys.as_ref().map_or(first.0.initial_members.unwrap_or(listed), |keys| keys.voters().n);
     if first.0.protocol != args.protocol || args.nodes.is_some_and(|nodes| nodes != n) {
         return Err(CommandError::usage(format!(
-            "{} has a group of {n} processes of {}: {} up {} --nodes {n} --keep {}",
+            "{} has a cluster of {n} processes of {}: {} up {} --nodes {n} --keep {}",
             folder.display(),
             first.0.protocol,
             name(),
@@ -178,7 +178,7 @@ fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>,
     let at = first.0.members.get(usize::from(number)).map_or("", |own| &own.clients);
     if !at.is_empty() && args.port.is_some_and(|port| !at.ends_with(&format!(":{port}"))) {
         return Err(CommandError::usage(format!(
-            "the group in {} has its addresses, and {who} serves clients at {at}: leave out \
+            "the cluster in {} has its addresses, and {who} serves clients at {at}: leave out \
              --port",
             folder.display()
         )));
@@ -200,7 +200,7 @@ fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>,
         || args.gateways.is_some_and(|given| given != listed.saturating_sub(n))
     {
         return Err(CommandError::usage(format!(
-            "the group in {} keeps the traitors and gateways with which it was made: leave out \
+            "the cluster in {} keeps the traitors and gateways with which it was made: leave out \
              --traitor and --gateways, or name another folder",
             folder.display()
         )));
@@ -244,7 +244,7 @@ struct SupervisedCluster {
     processes: Vec<LocalNodeProcess>,
     /// The role of each process, and how it lies.
     roles: Vec<(Role, Option<String>)>,
-    /// The cluster ID, if the group can remove members.
+    /// The cluster ID, if the cluster can remove members.
     cluster: Option<String>,
 }
 
@@ -296,7 +296,8 @@ impl SupervisedCluster {
     }
 
     /// Waits until every member knows a leader. Fails if one exits with an error or the time runs
-    /// out. Only the running group knows which of its processes it has removed, so all are started.
+    /// out. Only the running cluster knows which of its processes it has removed, so all are
+    /// started.
     async fn wait_until_ready(
         &mut self,
         endpoints: &mut Vec<MemberEndpoint>,

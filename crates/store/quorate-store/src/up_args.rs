@@ -85,7 +85,7 @@ pub(crate) struct UpArgs {
     /// The common name of a certificate is the user.
     #[arg(long, value_name = "FILE", requires = "cert_file", help_heading = STORE)]
     pub(super) trusted_ca_file: Option<PathBuf>,
-    /// Exit as soon as the group is ready
+    /// Exit as soon as the cluster is ready
     #[arg(long, hide = true, help_heading = STORE)]
     pub(super) once: bool,
     /// The value that each process proposes, in order: 0,1,1,0
@@ -165,7 +165,7 @@ impl UpArgs {
         }
     }
 
-    /// Returns the client TLS settings, with absolute paths so that they work from the group's
+    /// Returns the client TLS settings, with absolute paths so that they work from the cluster's
     /// directory.
     pub(super) fn clients(&self) -> Result<Option<ClientTls>, CommandError> {
         let (Some(certificate), Some(key)) = (&self.cert_file, &self.key_file) else {

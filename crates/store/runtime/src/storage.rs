@@ -61,14 +61,14 @@ impl fmt::Display for RecoveryError {
             ),
             Self::ForeignRecord { record } => write!(
                 out,
-                "record {record} of the log is none of this protocol in this group, or has \
+                "record {record} of the log is none of this protocol in this cluster, or has \
                  another format; use the program, protocol, size and parameters that the folder \
                  was made for, or another folder"
             ),
             Self::WrongOwner { found, expected } if found.cluster != expected.cluster => write!(
                 out,
-                "the log is that of {} in group {:016x}, and this is {} in group {:016x}: put this \
-                 process's own folder back, or name it",
+                "the log is that of {} in cluster {:016x}, and this is {} in cluster {:016x}: put \
+                 this process's own folder back, or name it",
                 found.process, found.cluster, expected.process, expected.cluster
             ),
             Self::WrongOwner { found, expected } => write!(

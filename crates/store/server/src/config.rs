@@ -256,7 +256,7 @@ impl Config {
         let me = self.process.strip_prefix('p').and_then(|digits| digits.parse::<u16>().ok());
         let Some(me) = me.filter(|me| *me < n) else {
             return invalid(format!(
-                "process is {:?}, and the group has {n} members: name one of p0 to p{}",
+                "process is {:?}, and the cluster has {n} members: name one of p0 to p{}",
                 self.process,
                 n.saturating_sub(1)
             ));
@@ -264,7 +264,7 @@ impl Config {
         let Ok(cluster) = u64::from_str_radix(&self.cluster, 16) else {
             return invalid(format!(
                 "cluster is {:?}: it is a number of up to 16 hexadecimal digits, the same in all \
-                 files of a group",
+                 files of a cluster",
                 self.cluster
             ));
         };

@@ -87,7 +87,7 @@ impl Evidence {
         self.0
     }
 
-    /// Returns the evidence as a JSON document (`docs/byzantine.md`).
+    /// Returns the evidence as a JSON document (`docs/how-to/byzantine-store.md`).
     pub fn to_json(&self, keys: &PublicKeys) -> String {
         let votes = self.0.map(|SignedVote { vote, signature, .. }| VoteInFile {
             kind: vote.kind.name().into(),
@@ -121,7 +121,7 @@ impl Evidence {
         let votes = [one?, other?];
         if file.cluster != keys.cluster {
             let (of_file, of_keys) = (hex::encode(file.cluster), hex::encode(keys.cluster));
-            return Ok(Err(format!("it is of group {of_file}, and the keys are of {of_keys}")));
+            return Ok(Err(format!("it is of cluster {of_file}, and the keys are of {of_keys}")));
         }
         Ok(Self::new(votes, keys))
     }

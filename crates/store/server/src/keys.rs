@@ -85,7 +85,7 @@ pub(crate) fn bind_to_log(data: &Path, keys: &PublicKeys, is_new: bool) -> Resul
         return write_public_keys(data, keys);
     }
     let why = "the log was written with these keys and rights, and the configuration has others. \
-               Put this file back. To change them, restore a backup as a new group";
+               Put this file back. To change them, restore a backup as a new cluster";
     if read_public_keys(&copy)? == *keys { Ok(()) } else { Err(invalid(&copy, why)) }
 }
 
@@ -100,8 +100,8 @@ pub(crate) fn load(
     let (of, count) = (u64::from_be_bytes(public.cluster), public.all().count());
     if (of, count) != (cluster, n.into()) {
         let why = format!(
-            "these are the keys of {count} processes in group {of:x}, and the configuration has \
-             {n} in group {cluster:x}. List the members, and after them the gateways"
+            "these are the keys of {count} processes in cluster {of:x}, and the configuration has \
+             {n} in cluster {cluster:x}. List the members, and after them the gateways"
         );
         return Err(invalid(folder, why));
     }

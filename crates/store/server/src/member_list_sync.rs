@@ -101,7 +101,7 @@ pub(crate) async fn follow_member_list(
             last = now;
         }
         if handle.shared.status().removed {
-            tracing::warn!("this process is no member of the group any more");
+            tracing::warn!("this process is no member of the cluster any more");
             let _ = handle.events.send(NodeEvent::Stop).await;
             return;
         }

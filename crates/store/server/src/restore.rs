@@ -111,7 +111,8 @@ impl DataFolder {
             .map_err(RecoveryError::Application)
             .map_err(failed)?;
         if shared.status().commands == 0 {
-            let text = format!("{process} has no data: if its group had any, name another folder");
+            let text =
+                format!("{process} has no data: if its cluster had any, name another folder");
             return Err(ServerError::Settings(text));
         }
         into.store = Store::clone(&shared.store());

@@ -102,7 +102,7 @@ impl fmt::Display for ServerError {
                 out,
                 "{}: p{me} has no log there. If its disk is not mounted, mount it. If the folder \
                  was emptied, p{me} has forgotten what it promised, and must not run: put the \
-                 folder back as it was, or leave p{me} out. Only if the group is new: quorate \
+                 folder back as it was, or leave p{me} out. Only if the cluster is new: quorate \
                  serve --new",
                 folder.display()
             ),

@@ -58,7 +58,7 @@ impl PublicKeys {
         let different: BTreeSet<_> = self.all().map(|one| one.key).collect();
         if self.members.is_empty() || self.gateways.is_empty() || self.all().count() > SIGNERS_MAX {
             Err(format!(
-                "a group needs a member and a gateway, and has at most {SIGNERS_MAX} in all"
+                "a cluster needs a member and a gateway, and has at most {SIGNERS_MAX} in all"
             ))
         } else if different.len() < self.all().count() {
             Err("two processes have the same key: each needs its own".into())

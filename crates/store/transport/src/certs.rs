@@ -84,7 +84,7 @@ pub fn make_for_processes(folder: &Path, processes: &[u16], renew: bool) -> Resu
     let authority = Authority::open(folder, AUTHORITY_STEM)?;
     let cluster = authority.name.strip_prefix(NAME_PREFIX);
     let Some(cluster) = cluster.and_then(|digits| u64::from_str_radix(digits, 16).ok()) else {
-        return Err(invalid_file(&folder.join(AUTHORITY), &"it is not the authority of a group"));
+        return Err(invalid_file(&folder.join(AUTHORITY), &"it is not the authority of a cluster"));
     };
     processes.iter().try_for_each(|process| issue_to_process(&authority, cluster, *process, renew))
 }

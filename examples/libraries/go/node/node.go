@@ -1,5 +1,5 @@
 // Package node holds the loop of an adapter for `quorate check --node`. Copy this file into your
-// module. The lines are described in docs/line-protocol.md.
+// module. The lines are described in docs/reference/line-protocol.md.
 package node
 
 import (

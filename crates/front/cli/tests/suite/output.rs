@@ -21,7 +21,7 @@ fn the_short_help_of_every_command_fits_one_screen() {
 fn every_option_of_a_question_is_in_a_group() {
     for command in ["run", "check", "sweep"] {
         let output = quorate(&format!("{command} --help")).out;
-        for group in ["Question:", "Model:", "Events of a run:", "Search:", "Output:"] {
+        for group in ["What to check:", "Model:", "Events of a run:", "Search:", "Output:"] {
             assert_eq!(output.matches(&format!("\n{group}\n")).count(), 1, "{group}: {output}");
         }
         for for_tests in ["--wide-fingerprints", "--no-reduction", "--no-symmetry"] {
@@ -29,7 +29,7 @@ fn every_option_of_a_question_is_in_a_group() {
         }
         let rest = output.split("\nOptions:\n").nth(1).and_then(|rest| rest.split("\n\n\n").next());
         let loose = rest.unwrap_or_default().matches("\n      --").count();
-        assert!(loose == 0 || output.find("Options:") < output.find("Question:"), "{output}");
+        assert!(loose == 0 || output.find("Options:") < output.find("What to check:"), "{output}");
     }
 }
 

@@ -27,14 +27,14 @@ use crate::trace_files::write_outputs;
 #[command(group = ArgGroup::new("of-one").args(["svg", "html", "trace",
     "quiet"]).multiple(true).requires("name"))]
 pub(crate) struct ErrataArgs {
-    /// The published error to show [default: list all]
+    /// The published bug to show [default: list all]
     #[arg(value_parser = ShellCompletionParser(|| errata().map(|one| &*one.name).collect()))]
     #[arg(hide_possible_values = true)]
     name: Option<String>,
-    /// The case to show, if the error has several incorrect rules [default: the first]
+    /// The case to show, if the bug has several incorrect rules [default: the first]
     #[arg(long, value_name = "NAME", requires = "name")]
     mutant: Option<String>,
-    /// Run all errors, and print the table of docs/errata.md
+    /// Reproduce all bugs, and print them as a table in Markdown
     #[arg(long, conflicts_with_all = ["name", "svg", "html", "trace", "quiet"])]
     all: bool,
     /// Time limit for each check, such as 20s or 5m
@@ -44,20 +44,20 @@ pub(crate) struct ErrataArgs {
     output: OutputArgs,
 }
 
-/// The beginning of docs/errata.md.
-const HEAD: &str = "# The errata
+/// The beginning of docs/reference/published-bugs.md.
+const HEAD: &str = "# Published bugs
 
-Errors in published agreement protocols, each reproduced as a run. `quorate errata NAME` describes
-the error, shows the shortest run, and repeats the check on the repaired protocol. This file is the
-output of `quorate errata --all`.
+These bugs were found in published agreement protocols, and Quorate reproduces each of them.
+`quorate errata NAME` describes a bug, shows its shortest counterexample, and then checks the
+repaired protocol. This page is the output of `quorate errata --all`.
 
-A step is a request, a message delivery, a timeout, a crash or a restart; for a liveness violation,
-steps are counted up to the last fault. `check` finds a shortest run. A run of `sweep` is a
-minimised random run, and a shorter one may exist. Sources count steps differently, and few give a
-length. Each check has one minute: *no violation* means that none was found in that many states or
-runs, and is not a proof.
+The length of a counterexample is its number of steps. A step is a request, a message delivery, a
+timeout, a crash or a restart. For a liveness violation, steps are counted up to the last fault.
+`check` finds a shortest counterexample, whereas `sweep` minimises a random run, so a shorter one
+may exist. Sources count steps differently, and few give a length. Each check is given one minute,
+so *no violation* means that none was found in that many states or runs, and is not a proof.
 
-| error | wrong rule | question | breaks | searched | length | in the source | repaired | searched |
+| bug | wrong rule | check | breaks | searched | length | in the source | repaired | searched |
 | - | - | - | - | -: | -: | - | - | -: |
 ";
 
@@ -89,7 +89,7 @@ fn list(format: OutputFormat) -> Result<u8, Failure> {
         let [breaks, found] = [breaks, found].map(|text| wrapped(&text, "    "));
         out += &format!("{name:<width$}  {title} ({year})\n{breaks}\n{found}\n");
     }
-    out += "\n`quorate errata NAME` describes an error and shows its run.\n";
+    out += "\n`quorate errata NAME` describes a bug and shows its run.\n";
     let all = Json::from_iter(errata().map(Erratum::json));
     super::show(format, &out, &json!({"schema": "quorate/errata", "version": 1, "errata": all}))
 }

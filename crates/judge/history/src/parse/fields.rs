@@ -192,7 +192,7 @@ impl<'a> Interpreter<'a> {
     pub(super) fn finish(mut self) -> Result<Source, ReadError> {
         if self.line == 0 {
             let message = "there are no events: write lines such as 0 :invoke :read nil, or maps \
-                in EDN or JSON (docs/history-formats.md)";
+                in EDN or JSON (docs/reference/history-formats.md)";
             return Err(HistoryError::new(1, message).into());
         } else if let Some(line) = self.without_result.filter(|_| self.source.has_results) {
             return Err(

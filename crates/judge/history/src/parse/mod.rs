@@ -1,4 +1,4 @@
-//! Reads the formats that docs/history-formats.md defines, and refuses everything else.
+//! Reads the formats that docs/reference/history-formats.md defines, and refuses everything else.
 
 mod clock;
 mod dbcop_and_plume;

@@ -1,4 +1,4 @@
-//! Transaction isolation levels, as defined in docs/histories.md.
+//! Transaction isolation levels, as defined in docs/reference/consistency-models.md.
 
 /// The rule for which versions a transaction may read and when it may commit. Each variant is
 /// stricter than those before it.

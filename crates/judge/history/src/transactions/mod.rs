@@ -1,11 +1,11 @@
 //! Checks multi-key transactions against isolation levels, by dependency graphs as in Adya's thesis
 //! and Elle.
 //!
-//! A key holds either an append-only list or a register. docs/histories.md defines the levels. The
-//! reads reveal which version each transaction observed (`versions`), as in Elle (Kingsbury and
-//! Alvaro, VLDB 2020). Each level turns this into a graph that must be acyclic (`constraints`).
-//! Where the reads leave the version order open, `version_order_solver` searches for one. No
-//! verdict is given before a verifier has checked its certificate.
+//! A key holds either an append-only list or a register. docs/reference/consistency-models.md
+//! defines the levels. The reads reveal which version each transaction observed (`versions`), as in
+//! Elle (Kingsbury and Alvaro, VLDB 2020). Each level turns this into a graph that must be acyclic
+//! (`constraints`). Where the reads leave the version order open, `version_order_solver` searches
+//! for one. No verdict is given before a verifier has checked its certificate.
 //!
 //! ```
 //! use quorate_history::transactions::{IsolationLevel, Transactions, Verdict, check};

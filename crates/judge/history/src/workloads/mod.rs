@@ -1,8 +1,8 @@
 //! Checks Jepsen and Maelstrom workloads that guarantee invariants instead of an order of
 //! operations.
 //!
-//! Each check evaluates its definition in docs/histories.md directly. There is no certificate, and
-//! no verifier.
+//! Each check evaluates its definition in docs/reference/consistency-models.md directly. There is
+//! no certificate, and no verifier.
 
 mod bank;
 mod eventual_consistency;

@@ -3,8 +3,8 @@
 //!
 //! A generator runs clients against a store that is correct, has a known fault, or has one result
 //! corrupted. A reference checker tries every order, directly from the definitions in
-//! docs/histories.md. It shares no logic with the checker or its verifiers, which receive only the
-//! text of the history.
+//! docs/reference/consistency-models.md. It shares no logic with the checker or its verifiers,
+//! which receive only the text of the history.
 
 mod client_interleaving;
 mod formats;

@@ -57,7 +57,8 @@ pub struct JudgeOptions {
     ///
     /// Single operations are linearizable or sequential. Transactions are strict-serializable,
     /// serializable, snapshot-isolation, prefix, causal, read-atomic, read-committed or
-    /// read-uncommitted; docs/histories.md has the levels with sessions. The names of SQL work too.
+    /// read-uncommitted; docs/reference/consistency-models.md has the levels with sessions. The
+    /// names of SQL work too.
     #[arg(long, value_name = "LEVEL")]
     pub(crate) consistency: Option<String>,
     /// Type of the object [default: the one that has these operations]

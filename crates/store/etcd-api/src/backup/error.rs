@@ -43,7 +43,7 @@ impl fmt::Display for Error {
             ),
             Self::NoDatabase => out.write_str(
                 "it is a folder without a log or member/snap/db: name a backup, or the data folder \
-                 of one process, such as group/p0",
+                 of one process, such as cluster/p0",
             ),
             Self::Corrupt(what) => write!(out, "{what}: use another backup"),
             Self::Io(error) => error.fmt(out),

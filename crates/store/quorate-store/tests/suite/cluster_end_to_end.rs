@@ -54,7 +54,7 @@ impl TestCluster {
     fn line(&mut self) -> String {
         let mut line = String::new();
         let read = self.out.read_line(&mut line).expect("it prints text");
-        assert!(read > 0, "the group has ended");
+        assert!(read > 0, "the cluster has ended");
         line
     }
 
@@ -183,7 +183,7 @@ fn existing_group_is_reused_and_must_match() {
     let path = folder.path().display().to_string();
     let other = run_args(&["up", "raft-plain", "--keep", &path]);
     assert_eq!(other.code, 2);
-    assert!(other.err.contains("has a group of 3 processes of raft"), "{}", other.err);
+    assert!(other.err.contains("has a cluster of 3 processes of raft"), "{}", other.err);
 }
 
 /// A lease survives a leadership transfer and the leader's crash. Its key exists while it is
@@ -365,7 +365,7 @@ fn misplaced_data_directory_is_rejected() {
     assert_eq!(std::fs::read_dir(at("p1")).expect("it is there").count(), 0, "nothing is written");
     std::fs::remove_dir(at("p1")).expect("it is empty");
     copy(&there.path().join("p1"), &at("p1"));
-    assert!(startup_error(here.path(), "p1").contains("the log is that of p1 in group"));
+    assert!(startup_error(here.path(), "p1").contains("the log is that of p1 in cluster"));
     std::fs::remove_dir_all(at("p1")).expect("it is there");
     std::fs::rename(at("own"), at("p1")).expect("it is there");
     TestCluster::start("up raft --nodes 3", here.path()).wait_for_convergence();

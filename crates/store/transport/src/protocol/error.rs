@@ -79,7 +79,7 @@ impl fmt::Display for Error {
             }
             Self::NoPeer { to, n } => write!(
                 f,
-                "there is no link to p{to}: links go to the other processes of a group of {n}"
+                "there is no link to p{to}: links go to the other processes of a cluster of {n}"
             ),
             Self::Settings(what) => f.write_str(what),
             Self::Plain { address } => write!(

@@ -171,7 +171,7 @@ impl fmt::Display for HandshakeRefusal {
                  addresses"
             ),
             Self::Unknown { from } => {
-                write!(f, "the group has no other process p{from}: give each a number of its own")
+                write!(f, "the cluster has no other process p{from}: give each a number of its own")
             }
             Self::Fingerprint { local, remote } => write!(
                 f,
@@ -190,8 +190,8 @@ impl fmt::Display for HandshakeRefusal {
             Self::OtherLog { from } => write!(
                 f,
                 "the log of p{from} is not the one that p{from} had: its folder was emptied or is \
-                 of another group. Put its own folder back; without that it has forgotten what it \
-                 promised, and must not take part"
+                 of another cluster. Put its own folder back; without that it has forgotten what \
+                 it promised, and must not take part"
             ),
             Self::OlderLog { from, has, had } => write!(
                 f,
@@ -200,7 +200,7 @@ impl fmt::Display for HandshakeRefusal {
                  leave p{from} out"
             ),
             Self::Removed { from } => {
-                write!(f, "p{from} is no member of the group any more: it was removed")
+                write!(f, "p{from} is no member of the cluster any more: it was removed")
             }
         }
     }

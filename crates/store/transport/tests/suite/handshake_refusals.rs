@@ -145,7 +145,7 @@ async fn replaced_or_rolled_back_log_is_refused_with_a_reason() {
             HandshakeRefusal::OlderLog { from: 1, has: 5, had: 9 },
             "the log of p1 has 5 batches and had 9",
         ),
-        (HandshakeRefusal::Removed { from: 1 }, "p1 is no member of the group any more"),
+        (HandshakeRefusal::Removed { from: 1 }, "p1 is no member of the cluster any more"),
         (HandshakeRefusal::OtherLog { from: 1 }, "the log of p1 is not the one that p1 had"),
     ] {
         let (listeners, peers) = listeners(2);

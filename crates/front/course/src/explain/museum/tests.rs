@@ -207,12 +207,15 @@ fn cells(exhibit: &Exhibit) -> String {
     format!("{outcome} | {}", exhibit.entry.question.method.word())
 }
 
-const DOCUMENT_HEADER: &str = "# The museum
+const DOCUMENT_HEADER: &str = "# Mutants
 
-Bugs that were put into the protocols on purpose (mutants), and what each of them breaks. Each one
-is written by hand, beside the rule that it changes. `quorate list --museum` describes each mutant
-and gives the command that exposes it. A test writes this file. Other tests check each row, and that
-the correct protocol satisfies each requirement under the same question.
+A *mutant* is a built-in protocol with one bug that was put in on purpose, to show what a rule is
+for. Select one with `--mutant`, as in `quorate check flood-set --mutant one-round-early`. The table
+lists each mutant, the rule that it changes, and the requirement that it then violates.
+
+`quorate list --museum` describes each mutant, and gives the command that finds its counterexample.
+A test writes this page. Other tests check each row, and that the correct protocol passes the same
+check.
 
 | protocol | mutant | rule | outcome | engine |
 | - | - | - | - | - |
