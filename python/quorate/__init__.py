@@ -24,6 +24,15 @@ from ._counts import Count, Votes
 from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError, UnfinishedError
 from ._grading import Grade, TestResult, grade, homework_tests
 from ._instants import Clocks, Instant
+from ._options import (
+    CheckOptions,
+    EventOptions,
+    JudgeOptions,
+    ModelOptions,
+    OutputOptions,
+    RunOptions,
+    SweepOptions,
+)
 from ._questions import check, judge, replay, run, sweep
 from ._roles import action, parameter, role
 from ._threshold import ThresholdRounds
@@ -36,22 +45,29 @@ __all__ = [
     "COMMIT",
     "RETREAT",
     "Ballot",
+    "CheckOptions",
     "Clocks",
     "Count",
     "Error",
+    "EventOptions",
     "FileError",
     "Grade",
     "Inbox",
     "Instant",
     "InternalError",
+    "JudgeOptions",
     "Message",
+    "ModelOptions",
+    "OutputOptions",
     "Process",
     "Protocol",
     "ProtocolError",
     "QuestionError",
     "Rounds",
+    "RunOptions",
     "Service",
     "Signed",
+    "SweepOptions",
     "TestResult",
     "ThresholdRounds",
     "UnfinishedError",

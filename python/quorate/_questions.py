@@ -12,14 +12,20 @@ import sys
 import tempfile
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from . import _core
 from ._api import Protocol, Rounds
 from ._engine import Output, ask, supervise, verdict_of
 from ._errors import FileError, QuestionError
+from ._options import CheckOptions, JudgeOptions, OutputOptions, RunOptions, SweepOptions
 from ._subject import Subject
 from ._verdict import Verdict
+
+if sys.version_info >= (3, 11):
+    from typing import Unpack
+elif TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 #: A class, or the name of a protocol or scenario of the catalogue.
 Examined = type[Rounds] | type[Protocol] | str
@@ -41,43 +47,56 @@ def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict
 
 
 def check(
-    protocol: Examined, n: int | None = None, f: int | None = None, **options: Any
+    protocol: Examined, n: int | None = None, f: int | None = None, **options: Unpack[CheckOptions]
 ) -> Verdict:
-    """Searches all runs of `n` processes of which `f` may fail, for a shortest counterexample.
+    """Searches all runs of a protocol for a counterexample, or proves that there is none.
 
-    `protocol` is a subclass of `Rounds` or `Protocol`, or the name of a built-in protocol such as
-    "paxos". Read the result with `.proved` and `.violated`, or print it:
+    A violated requirement raises no exception. Read the result with `.proved` and `.violated`, or
+    print it to see the counterexample.
 
-    >>> check("flood-set", n=4, f=2, rounds=2).violated
-    ['agreement', 'uniform-agreement']
+    Args:
+        protocol: A subclass of `Protocol` or `Rounds`, or the name of a built-in protocol, such as
+            "paxos".
+        n: The number of processes. By default it is the one in the class statement, or else a
+            small one for which the protocol claims to be correct.
+        f: How many of the processes may fail.
+        **options: The keywords of `CheckOptions`, such as `require="termination"`,
+            `max_timeouts=2`, `links="lossy"`, `budget="30s"` and `svg="run.svg"`.
 
-    The keyword arguments are the options of `quorate check`, such as `values=3`, `rounds=2`,
-    `inputs="0,1,-"`, `require=["termination"]`, `max_crashes=1`, `max_restarts=1`,
-    `max_timeouts=2`, `links="lossy"`, `budget="30s"` and `svg="run.svg"`. For a
-    `ThresholdRounds`, `all_sizes=True` asks for a proof for every n and f.
+    Returns:
+        The verdict, with the counterexample if there is one.
 
-    Raises `QuestionError` for an invalid option, and `ProtocolError` for a class that cannot be
-    checked as it is written.
+    Raises:
+        QuestionError: If an option is invalid, or the options do not fit together.
+        ProtocolError: If the class cannot be checked as it is written.
+
+    Examples:
+        >>> check("flood-set", n=4, f=2, rounds=2).violated
+        ['agreement', 'uniform-agreement']
     """
     return _ask("check", protocol, {"n": n, "f": f, **options})
 
 
 def sweep(
-    protocol: Examined, n: int | None = None, f: int | None = None, **options: Any
+    protocol: Examined, n: int | None = None, f: int | None = None, **options: Unpack[SweepOptions]
 ) -> Verdict:
-    """Simulates many random runs, and minimises the first that fails. It proves nothing.
+    """Simulates many random runs, and minimises the first that fails.
 
-    The keyword arguments are the options of `quorate sweep`, such as `runs=1000` and `seed=7`.
-    Errors are those of `check`.
+    Use it for systems that are too large for `check`. It proves nothing, so its best outcome is
+    "no-violation". The first three arguments and the exceptions are those of `check`. The keywords
+    are those of `SweepOptions`, such as `runs=1000` and `seed=7`.
     """
     return _ask("sweep", protocol, {"n": n, "f": f, **options})
 
 
-def run(protocol: Examined, n: int | None = None, f: int | None = None, **options: Any) -> Verdict:
-    """Simulates one run.
+def run(
+    protocol: Examined, n: int | None = None, f: int | None = None, **options: Unpack[RunOptions]
+) -> Verdict:
+    """Simulates one run, with the faults that the keywords script.
 
-    The keyword arguments are the options of `quorate run`, such as `inputs=[0, 1, 1]`,
-    `crash="p0@1:p1"` and `traitor=["p2", "p3=silent"]`. Errors are those of `check`.
+    The outcome is "holds" if this run satisfies the requirements. The first three arguments and the
+    exceptions are those of `check`. The keywords are those of `RunOptions`, such as
+    `inputs=[0, 1, 1]`, `crash="p0@1:p1"` and `traitor=["p2", "p3=silent"]`.
     """
     return _ask("run", protocol, {"n": n, "f": f, **options})
 
@@ -93,12 +112,19 @@ def _protocol_of(path: str | os.PathLike[str]) -> str:
         raise FileError(f"{path} is not a trace: write one with the option trace") from None
 
 
-def replay(protocol: Examined, run: Verdict | str | os.PathLike[str], **options: Any) -> Verdict:
-    """Repeats the run of a verdict, or a file that the option `trace` has saved, event by event.
+def replay(
+    protocol: Examined, run: Verdict | str | os.PathLike[str], **options: Unpack[OutputOptions]
+) -> Verdict:
+    """Replays a saved run, event by event.
 
-    The only keywords are those for the output: `svg`, `html`, `trace`, `quiet` and `verbose`.
-    Raises `QuestionError` for any other, or for a verdict without a run. Raises `FileError` if the
-    file is not a trace, or if the protocol no longer makes that run.
+    Args:
+        protocol: The class or the built-in protocol that made the run.
+        run: A verdict that shows a run, or a file that the keyword `trace` has saved.
+        **options: The keywords of `OutputOptions`, such as `verbose=True` and `svg="run.svg"`.
+
+    Raises:
+        QuestionError: For any other keyword, or for a verdict without a run.
+        FileError: If the file is not a trace, or if the protocol no longer makes that run.
     """
     if isinstance(run, Verdict):
         if run.trace is None:
@@ -117,19 +143,26 @@ def replay(protocol: Examined, run: Verdict | str | os.PathLike[str], **options:
     return verdict_of(subject, lambda engine: engine.replay(file, output))
 
 
-def judge(history: Iterable[Mapping[str, Any] | Sequence[Any]], **options: Any) -> Verdict:
-    """Checks a history of operations, by default for linearizability.
+def judge(
+    history: Iterable[Mapping[str, Any] | Sequence[Any]], **options: Unpack[JudgeOptions]
+) -> Verdict:
+    """Checks a recorded history of operations, by default for linearizability.
 
-    An event is `(process, type, f, value)`, or a dictionary with these keys as in Jepsen. `type`
-    is "invoke", "ok", "fail" or "info". The keyword arguments are the options of `quorate judge`,
-    such as `model="register"`, `consistency="sequential"` and `initial=0`. In the report, line k
-    is the k-th event.
+    Args:
+        history: The events, in the order in which they happened. An event is a tuple
+            `(process, type, f, value)`, or a dictionary with these keys as in Jepsen. `type` is
+            "invoke", "ok", "fail" or "info", and `f` is the operation. In the report, line k is
+            the k-th event.
+        **options: The keywords of `JudgeOptions`, such as `model="register"`,
+            `consistency="sequential"` and `initial=0`.
 
-    >>> judge([(0, "invoke", "write", 1), (0, "ok", "write", 1),
-    ...        (1, "invoke", "read", None), (1, "ok", "read", None)]).violated
-    ['linearizability']
+    Raises:
+        QuestionError: If an option or an event is invalid.
 
-    Raises `QuestionError` for an invalid option or event.
+    Examples:
+        >>> judge([(0, "invoke", "write", 1), (0, "ok", "write", 1),
+        ...        (1, "invoke", "read", None), (1, "ok", "read", None)]).violated
+        ['linearizability']
     """
     text = "".join(_event_as_line(number, event) for number, event in enumerate(history, 1))
     if "initial" in options and options["initial"] != "unknown":
