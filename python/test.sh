@@ -5,6 +5,9 @@
 # `test.sh --install DIR` only makes that environment, in DIR. Then `DIR/bin/pytest python/tests`
 # runs the tests, at full size if SOAK_SEED is set.
 #
+# Without arguments, it also runs some tests with the oldest and the newest Python that the package
+# claims, if they are on the PATH. `test.sh --versions` prints those two.
+#
 # The wheel reuses the workspace's build in the profile CARGO_PROFILE, which is dev by default.
 set -euo pipefail
 package="$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)"
@@ -23,6 +26,24 @@ make_environment() {
     cp "$built/examples/generated_verdicts" "$1/bin"
 }
 
+versions() {
+    sed -n 's/.*"Programming Language :: Python :: \(.*\)",/\1/p' "$package/pyproject.toml" | sed -n '1p;$p'
+}
+
+# The package reads the bytecode and the source of handlers, and traces them. Those differ between
+# versions of Python, whereas the engines do not. So these tests are the ones about such things.
+test_with() {
+    local environment="$scratch/$1"
+    "$1" -m venv --without-pip "$environment"
+    "$bin/pip" --python "$environment/bin/python" install --quiet --no-compile "$scratch"/*.whl \
+        --constraint tests/requirements.txt pytest pytest-xdist
+    "$environment/bin/pytest" --quiet -m interpreter
+}
+
+if [[ "${1:-}" == --versions ]]; then
+    versions
+    exit
+fi
 if [[ "${1:-}" == --install ]]; then
     make_environment "${2:?name the folder of the virtual environment}"
     exit
@@ -35,3 +56,12 @@ cd "$package"
 "$bin/ruff" format --check .
 "$bin/mypy" --cache-dir "$scratch/mypy"
 "$bin/pytest" "$@"
+
+(($# == 0)) || exit 0
+for version in $(versions); do
+    if lacks="$(../.ci/has "python$version")"; then
+        test_with "python$version"
+    else
+        echo "== skipped: the tests with Python $version: $lacks"
+    fi
+done

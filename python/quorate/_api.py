@@ -681,9 +681,15 @@ class Protocol(Base):
     sequential: ClassVar[type | None] = None
 
     if TYPE_CHECKING:
-        on_input: Callable[..., None]
-        on_message: Callable[..., None]
-        on_timer: Callable[..., None]
+        # Each of these may be an `async def`.
+        start: Callable[..., Any]
+        on_input: Callable[..., Any]
+        on_message: Callable[..., Any]
+        on_timer: Callable[..., Any]
+    else:
+
+        def start(self) -> None:
+            """Sets the attributes that are not durable."""
 
     #: The keywords of the class statement, and the name of the class that has given `n`.
     _quorate_size: ClassVar[Mapping[str, Any]] = types.MappingProxyType({})
@@ -703,9 +709,6 @@ class Protocol(Base):
         if n is not None:
             size.setdefault("name", cls.__name__)
         cls._quorate_size = types.MappingProxyType(size)
-
-    def start(self) -> None:
-        """Sets the attributes that are not durable."""
 
     def suspended(self) -> list[str]:
         """Returns the names of the handlers that wait at an `await`, in alphabetical order."""

@@ -58,8 +58,14 @@ class Value(_SmallInt):
     __slots__ = ()
 
 
-ABORT = RETREAT = Value(0)
-COMMIT = ATTACK = Value(1)
+#: The decision to abort, in atomic commitment.
+ABORT = Value(0)
+#: The decision to commit, in atomic commitment.
+COMMIT = Value(1)
+#: The order to retreat, for generals and armies.
+RETREAT = ABORT
+#: The order to attack, for generals and armies.
+ATTACK = COMMIT
 
 
 @dataclass_transform(frozen_default=True, order_default=True)

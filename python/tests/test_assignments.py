@@ -121,7 +121,7 @@ def test_a_text_is_replaced_only_if_it_occurs_once(old, error, tmp_path):
 @pytest.mark.parametrize("seed", seeds(short=0, full=8))
 @pytest.mark.parametrize("name", NAMES)
 def test_no_mutant_with_all_points_breaks_in_longer_checks(name, seed):
-    """The seed draws one of the 100 mutants of which docs/reference/python-classes.md says this."""
+    """The seed draws one of the 100 mutants of which docs/how-to/grade-homework.md says this."""
     skipped = random.Random(seed).randrange(100)
     result = script("mutants.py", ASSIGNMENTS / name, "--skip", skipped, "--count", 1)
     assert result.returncode == 0 and ": 1 mutants" in result.stdout, result.stdout

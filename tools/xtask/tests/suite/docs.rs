@@ -58,6 +58,20 @@ fn every_path_that_a_document_names_exists() {
     }
 }
 
+/// The book does not contain the decisions, so its reader could not follow such a citation.
+#[test]
+fn the_book_cites_no_decision() {
+    let summary = read("docs/SUMMARY.md");
+    let pages = summary.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+    for page in pages {
+        let text = read(&format!("docs/{page}")).to_lowercase();
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        for citation in ["decision 00", "decisions 00", "decisions/"] {
+            assert!(!text.contains(citation), "{page} cites a decision");
+        }
+    }
+}
+
 /// Returns true if a line installs the package `quorate` from a registry of Python packages.
 fn installs_by_bare_name(line: &str) -> bool {
     let installers = ["pip install", "pip3 install", "pipx install", "pipx run", "uvx"];
@@ -117,7 +131,8 @@ fn guide_code_appears_in_an_example() {
     let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
     let example = |name| read(&format!("examples/{name}/src/main.rs"));
     let names = ["roll-call", "election", "mutex", "vote", "lease"];
-    let (guide, examples) = (read("docs/reference/rust-protocols.md"), names.map(example));
+    let examples = names.map(example);
+    let guide = read("docs/tutorials/rust-protocol.md") + &read("docs/reference/rust-protocols.md");
     let blocks: Vec<&str> = guide.split("\n```").filter_map(|b| b.strip_prefix("rust\n")).collect();
     assert!(!blocks.is_empty());
     for block in blocks {
@@ -151,7 +166,8 @@ fn libraries_without_a_test_harness_have_no_tests() {
 /// excerpt of that file, with tabs expanded.
 #[test]
 fn quotes_in_guides_match_their_files() {
-    let page = read("docs/tutorials/check-a-history.md") + &read("docs/how-to/write-an-adapter.md");
+    let pages = ["record-a-history", "write-an-adapter", "maelstrom-nodes"];
+    let page = pages.map(|name| read(&format!("docs/how-to/{name}.md"))).concat();
     let blocks = page.split("\n```").skip(1).step_by(2);
     let quotes = blocks.filter_map(|block| {
         let (first, quoted) = block.split_once('\n')?;

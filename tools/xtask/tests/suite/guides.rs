@@ -87,17 +87,20 @@ macro_rules! pages {
     };
 }
 
+// The pages that need the Python package are followed by python/tests/test_book.py.
 pages! {
-    readme: "README.md",
-    introduction: "docs/introduction.md",
+    installation: "docs/installation.md",
+    rust_tutorial: "docs/tutorials/rust-protocol.md",
+    bit_flips: "docs/how-to/bit-flips.md",
+    byzantine_store: "docs/how-to/byzantine-store.md",
+    maelstrom_nodes: "docs/how-to/maelstrom-nodes.md",
+    operate_the_store: "docs/how-to/operate-the-store.md",
+    record_a_history: "docs/how-to/record-a-history.md",
+    sql_databases: "docs/how-to/sql-databases.md",
+    teach_a_course: "docs/how-to/teach-a-course.md",
+    unbounded_proofs: "docs/how-to/unbounded-proofs.md",
+    write_an_adapter: "docs/how-to/write-an-adapter.md",
     commands: "docs/reference/commands.md",
-    teachers: "docs/how-to/teach-a-course.md",
-    designers: "docs/reference/rust-protocols.md",
-    all_sizes: "docs/how-to/unbounded-proofs.md",
-    operators: "docs/how-to/operate-the-store.md",
-    testers: "docs/tutorials/check-a-history.md",
-    databases: "docs/how-to/sql-databases.md",
-    implementers: "docs/how-to/write-an-adapter.md",
-    embedded: "docs/how-to/bit-flips.md",
-    byzantine: "docs/how-to/byzantine-store.md",
+    rust_protocols: "docs/reference/rust-protocols.md",
+    verdicts: "docs/reference/verdicts.md",
 }

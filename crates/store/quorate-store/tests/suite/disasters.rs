@@ -47,6 +47,22 @@ fn runbook(heading: &str) {
 }
 
 #[test]
+#[ignore = "slow: a real cluster with faults; needs etcdctl"]
+fn the_tutorial_loses_no_write() {
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/tutorials/run-the-store.md");
+    let page = fs::read_to_string(page).expect("it is there");
+    let blocks: Vec<&str> = page.split("```").filter_map(|it| it.strip_prefix("sh\n")).collect();
+    let (stop, steps) = blocks.split_last().expect("it has commands");
+
+    // The page has the ports 23000, 23010 and 23020. `status` fails while a member is down.
+    let steps = steps.concat().replace("230", "$((PORT / 100))");
+    let steps = steps.replacen("status demo", "status demo || true", 1);
+    let restarted = "--endpoints 127.0.0.1:$((PORT + 10 * ${leader#p}))";
+    let read = format!("ETCDCTL_ENDPOINTS= etcdctl {restarted} get greeting | grep again");
+    bash(&["-exc", &format!("trap '{stop}' EXIT\n{steps}{read}")]);
+}
+
+#[test]
 #[ignore = "slow: a real cluster with faults; needs etcdctl, curl"]
 fn one_disk_is_lost() {
     runbook("One disk");
