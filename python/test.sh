@@ -34,8 +34,8 @@ versions() {
 # versions of Python, whereas the engines do not. So these tests are the ones about such things.
 test_with() {
     local environment="$scratch/$1"
-    "$1" -m venv --without-pip "$environment"
-    "$bin/pip" --python "$environment/bin/python" install --quiet --no-compile "$scratch"/*.whl \
+    "$1" -m venv "$environment"
+    "$environment/bin/pip" install --quiet --no-compile "$scratch"/*.whl \
         --constraint tests/requirements.txt pytest pytest-xdist
     "$environment/bin/pytest" --quiet -m interpreter
 }
