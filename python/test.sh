@@ -37,7 +37,8 @@ test_with() {
     "$1" -m venv "$environment"
     "$environment/bin/pip" install --quiet --no-compile "$scratch"/*.whl \
         --constraint tests/requirements.txt pytest pytest-xdist
-    "$environment/bin/pytest" --quiet -m interpreter
+    "$environment/bin/pytest" --quiet tests/test_{coverage,empty_checks,imports}.py \
+        "tests/test_book.py::test_a_page_does_what_it_shows[tutorials/check-a-design.md]"
 }
 
 if [[ "${1:-}" == --versions ]]; then

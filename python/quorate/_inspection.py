@@ -428,7 +428,11 @@ class Inspection:
             module = thing if isinstance(thing, types.ModuleType) else None
             if operation == "LOAD_ATTR" and isinstance(loaded, type):
                 loaded = getattr(loaded, operand, _UNKNOWN)
-            elif operation == "LOAD_CONST":
+            elif operation == "LOAD_COMMON_CONSTANT" and listed[index - 1][0].opname == "COPY":
+                # From 3.14 on, `all(... for ...)` begins with a hidden test that `all` is still the
+                # built-in function. That `is` compares no states, so it is allowed like `is None`.
+                loaded = None
+            elif operation in ("LOAD_CONST", "LOAD_COMMON_CONSTANT"):
                 loaded = operand
             elif operation != "EXTENDED_ARG":
                 loaded = _UNKNOWN if thing is None else thing

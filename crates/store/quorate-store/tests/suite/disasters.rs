@@ -57,8 +57,8 @@ fn the_tutorial_loses_no_write() {
     // The page has the ports 23000, 23010 and 23020. `status` fails while a member is down.
     let steps = steps.concat().replace("230", "$((PORT / 100))");
     let steps = steps.replacen("status demo", "status demo || true", 1);
-    let restarted = "--endpoints 127.0.0.1:$((PORT + 10 * ${leader#p}))";
-    let read = format!("ETCDCTL_ENDPOINTS= etcdctl {restarted} get greeting | grep again");
+    let restarted = "127.0.0.1:$((PORT + 10 * ${leader#p}))";
+    let read = format!("ETCDCTL_ENDPOINTS={restarted} etcdctl get greeting | grep again");
     bash(&["-exc", &format!("trap '{stop}' EXIT\n{steps}{read}")]);
 }
 
