@@ -23,7 +23,7 @@ unset QUORATE_LAB_WASM
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 static=
-known=(lint scenes page menus rules exercises layout course server)
+known=(lint scenes page menus rules exercises layout course server slides)
 if [[ "${1:-}" == --static ]]; then
     shift
     static=1
@@ -33,7 +33,7 @@ fi
 [[ -n "$static" ]] || known+=(firefox)
 files=()
 for part; do
-    printf '%s\n' "${known[@]}" | grep -qxF -- "$part" || fail "a part is one of: ${known[*]}"
+    [[ " ${known[*]} " == *" $part "* ]] || fail "a part is one of: ${known[*]}"
     [[ "$part" == lint ]] || files+=("course/lab/tests/$part.test.js")
 done
 for tool in node npm; do

@@ -99,14 +99,18 @@ def _line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int 
 
     # The object that was loaded last, if that is known. An `int` stands for an unknown one.
     loaded: Any = 0
+    operation = ""
     for instruction in dis.get_instructions(code):
         line = line_starts.get(instruction.offset) or line
-        operation, operand = instruction.opname, instruction.argval
+        previous, operation, operand = operation, instruction.opname, instruction.argval
         if operation == "IS_OP" and type(loaded) is not bool and isinstance(loaded, int):
             if not isinstance(loaded, enum.Enum):
                 return line
 
-        if operation == "LOAD_CONST":
+        if operation == "LOAD_COMMON_CONSTANT" and previous == "COPY":
+            # From 3.14 on, this is the hidden test that `all` or `any` is the built-in function.
+            loaded = None
+        elif operation in ("LOAD_CONST", "LOAD_COMMON_CONSTANT"):
             loaded = operand
         elif operation == "LOAD_GLOBAL":
             loaded = module.get(operand, getattr(builtins, operand, 0))

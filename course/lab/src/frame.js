@@ -45,6 +45,7 @@ export class Process {
   /** @type {Q.Span[][]} */ outputs = [];
   /** @type {Map<string, Q.Figure & { since: number }>} */ figures = new Map();
   /** @type {Map<string, Q.Span[]>} */ fields = new Map();
+  /** @type {Map<string, Q.Span[]>} What its protocol draws on request. */ extras = new Map();
   /** @type {Q.Span[][]} The entries that its log has lost last. */ dropped = [];
   /** @type {{ options: number, chosen: number, at: number }[]} */ choices = [];
   /** @type {Set<string>} What has happened to it. */ notes = new Set();
@@ -107,6 +108,10 @@ export class Process {
   /** @param {string} name @param {Q.Figure} figure @param {number} since */
   #draw(name, figure, since) {
     if (figure.kind === "field") return this.fields.set(name, figure.label);
+    // A text whose name is in parentheses is shown like a field: only where a scene asks for it.
+    const [, optional] = /^\((.*)\)$/.exec(name) ?? [];
+    if (optional)
+      return figure.kind === "text" ? this.extras.set(optional, figure.label) : this.extras.delete(optional);
     const old = this.figures.get(name);
     if (old?.kind === "log" && figure.kind === "log" && figure.entries.length > 0) {
       const kept = new Set(figure.entries.map(String));
@@ -139,6 +144,8 @@ export class Frame {
       const hasLeft = run.timed ? it.sent <= moment : it.sent < moment;
       return hasLeft && (fate !== "moving" || it.fate !== "unsent") ? [{ ...it, index, fate }] : [];
     });
+    /** The values that are chosen by now, if the protocol has votes. */
+    this.chosen = isGeneric ? undefined : run.chosen?.filter((it) => it.at <= moment);
     const isOver = run.changes.every((it) => it.at <= moment);
     /** A requirement is judged on the whole run, so only the end shows it. */
     this.requirements = isOver && !isGeneric ? run.requirements : [];
@@ -191,6 +198,11 @@ export class Frame {
   /** Returns a label as plain text. @param {Q.Span[]} label */
   words(label) {
     return label.map((it) => (typeof it === "string" ? this.named(it) : (this.run.values[it] ?? it))).join("");
+  }
+
+  /** Returns true if a message has this entry of a scene's `messages`. @param {Q.Transfer | Transfer} transfer @param {string} start */
+  matches(transfer, start) {
+    return start === "(lies)" ? transfer.lie : this.words(transfer.label).startsWith(start);
   }
 
   /** Draws a value in its colour and shape. If it is brief, it has only its initial. @param {number} value @returns {Box} */
