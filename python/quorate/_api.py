@@ -657,21 +657,21 @@ class Protocol(Base):
 
     __slots__ = ()
 
-    #: The weakest timing that suffices: "asynchronous", "partial" or "synchronous".
+    #: The timing that the protocol assumes: "asynchronous", "partial" or "synchronous".
     timing: ClassVar[str] = "asynchronous"
-    #: The weakest links that suffice: "reliable", "strong", "lossy", or "tcp". Those keep the
-    #: order and may lose messages, but repeat none.
+    #: The links that the protocol assumes: "strong", "reliable", "tcp" or "lossy". Lossy links may
+    #: lose and duplicate messages. With "tcp" they may lose, but neither duplicate nor reorder.
     links: ClassVar[str] = "reliable"
     #: Whether each link must deliver in order.
     fifo: ClassVar[bool] = False
     #: Whether a message to oneself travels like any other. Otherwise it is handled at once.
     queue_self_messages: ClassVar[bool] = False
-    #: Whether any processes but one may get no `on_input`. Otherwise all get theirs in the end.
+    #: Whether some processes may never get their `on_input`. At least one process always does.
     optional_requests: ClassVar[bool] = False
     #: Whether `on_input` runs again after a restart if it, or a task that it spawned, was waiting.
     repeat_requests: ClassVar[bool] = False
-    #: The rules of the model that the protocol is meant to rely on, and that a check does not
-    #: doubt: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo",
+    #: The assumptions that the protocol is meant to rely on, and that a check therefore does not
+    #: test: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo",
     #: "no-restarts", "no-pauses", "no-drift" and "no-repeated-requests". It may also name the
     #: guarantees of `quorate.services`: "definite-refusals" and "ordered-delivery".
     assumes: ClassVar[Sequence[str]] = ()

@@ -95,7 +95,7 @@ def _constant(number: Any) -> int | Fraction:
 
 
 class Count:
-    """A number that depends on the size of the group, such as n, f or a number of votes.
+    """A number that depends on the number of processes, such as n, f or a number of votes.
 
     It has `+`, `-`, comparisons, and `*`, `/` and `//` by a number. All are exact, so a float
     such as 0.7 raises `ProtocolError`. A typical use is `votes[value] > self.n // 2 + self.f`.

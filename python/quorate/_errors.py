@@ -48,7 +48,7 @@ class Error(Exception):
 
 
 class QuestionError(Error, ValueError):
-    """An option is unknown, or the options do not fit together."""
+    """An option of a check is unknown or invalid, or the options do not fit together."""
 
     exit_code = 2
 

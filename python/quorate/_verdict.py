@@ -37,7 +37,7 @@ class Page:
 class Verdict:
     """The result of a check. It prints as the report, and shows its picture in a notebook.
 
-    It has no truth value, since `assert q.check(...)` would never fail. Use `proved`, `violated`
+    It has no truth value, because `assert q.check(...)` would never fail. Use `proved`, `violated`
     or `outcome`.
     """
 
@@ -58,11 +58,11 @@ class Verdict:
         #: The report, as the object that `--format json` prints.
         self.json: dict[str, Any] = json.loads(data)
         #: The space-time diagram of the run that is shown, if there is one.
-        self.svg = svg
-        #: That run in JSON Lines, as `--trace` writes it.
-        self.trace = trace
+        self.svg: str | None = svg
+        #: The run that is shown, in JSON Lines, as `--trace` writes it.
+        self.trace: str | None = trace
         #: The traceback of the exception, if "no-exception" is violated.
-        self.traceback = traceback
+        self.traceback: str | None = traceback
 
     @property
     def outcome(self) -> str:
@@ -75,7 +75,8 @@ class Verdict:
         """Whether every run within the bounds was searched, and none violates a requirement.
 
         It is false for "proved only if", because a counterexample is then known. See `only_if`.
-        The exception is the condition of termination, which no protocol can do without.
+        It stays true for "termination only if processes take turns", because no consensus protocol
+        terminates without such a condition.
         """
         return self.outcome == "proved" and not self.only_if
 
@@ -86,7 +87,7 @@ class Verdict:
 
     @property
     def bounds(self) -> list[str]:
-        """The bounds that have ended some run, such as "2 timeouts"."""
+        """The bounds that limit the proof, such as "2 timeouts"."""
         return list(self.json.get("bounds", ()))
 
     @property
@@ -111,7 +112,7 @@ class Verdict:
 
     @property
     def assumes(self) -> list[str]:
-        """The rules of the model that the proof may depend on, and those of `only_if`."""
+        """The assumptions that the proof may depend on, including those of `only_if`."""
         return list(self.json.get("assumes", ()))
 
     @property
@@ -125,7 +126,11 @@ class Verdict:
 
     @property
     def only_if(self) -> list[dict[str, str]]:
-        """The rules without which the proof fails: each has "assumes", "violated", "reproduce"."""
+        """The assumptions without which the proof fails.
+
+        Each has the keys "assumes" (the assumption), "violated" (the requirement that fails without
+        it) and "reproduce" (the command that shows the counterexample).
+        """
         return list(self.json.get("only_if", ()))
 
     @property
@@ -140,7 +145,7 @@ class Verdict:
 
     @property
     def requirements(self) -> dict[str, str]:
-        """The outcome of each requirement, by name. A proved one "holds"."""
+        """The outcome of each requirement, by name. That of a proved one is "holds"."""
         return {line["name"]: line["verdict"] for line in self.json["requirements"]}
 
     @property
