@@ -93,6 +93,8 @@ pages! {
     rust_tutorial: "docs/tutorials/rust-protocol.md",
     bit_flips: "docs/how-to/bit-flips.md",
     byzantine_store: "docs/how-to/byzantine-store.md",
+    go_libraries: "docs/how-to/go-libraries.md",
+    library_tests: "docs/how-to/library-tests-and-coverage.md",
     maelstrom_nodes: "docs/how-to/maelstrom-nodes.md",
     operate_the_store: "docs/how-to/operate-the-store.md",
     record_a_history: "docs/how-to/record-a-history.md",
