@@ -330,6 +330,10 @@ class Inspection:
                 self._copies.append((namespace, dict(namespace), use._replace(name=base.__name__)))
 
             for name, member in list(vars(base).items()):
+                # From 3.14 on, the compiler keeps the annotations in a function, which is no code
+                # of the protocol.
+                if name in ("__annotate__", "__annotate_func__"):
+                    continue
                 is_reserved = name.startswith(("__", "_quorate_")) or name in DECLARATIONS
                 is_data = not is_enum and not is_reserved
                 if is_data or isinstance(member, types.FunctionType):
