@@ -20,8 +20,8 @@ const asksWhetherItCan = (question) => question.require?.[0]?.startsWith("never 
 /** Joins names as in "a, b or c". @param {string[]} names */
 const oneOfThese = (names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" or ");
 
-/** Returns the result of "Break it", and the rest of its sentence. @param {Q.Answer} answer */
-function attack({ outcome, requirements, scope, is_limited: isLimited, run }) {
+/** Returns the result of "Break it", and the rest of its sentence. @param {Q.Answer} answer @param {string[]} attacked */
+function attack({ outcome, requirements, scope, is_limited: isLimited, run }, attacked) {
   const names = oneOfThese(requirements);
   switch (outcome) {
     case "violated": {
@@ -33,8 +33,11 @@ function attack({ outcome, requirements, scope, is_limited: isLimited, run }) {
         ` ${shown ? "the run below" : "a run"} violates ${shown?.name ?? requirements[0]}${excuse}.`,
       ];
     }
-    case "proved":
-      return [isLimited ? "Proved within bounds:" : "Proved:", ` no run violates ${names}, ${scope}.`];
+    case "proved": {
+      const open = oneOfThese(attacked.filter((name) => !requirements.includes(name)));
+      const rest = open && ` For ${open} there is neither a counterexample nor a proof.`;
+      return [isLimited ? "Proved within bounds:" : "Proved:", ` no run violates ${names}, ${scope}.${rest}`];
+    }
     case "no-violation":
       return ["Not found:", ` no random run has violated ${names}, but that is no proof.`];
     default:
@@ -333,7 +336,7 @@ export class Algorithm {
   /** Says what the student is to predict. */
   #pose() {
     const [attacked, [{ algorithm }]] = [this.#attacked, this.player.runs];
-    const target = attacked.length > 0 ? oneOfThese(attacked) : `a promise of ${algorithm.name}`;
+    const target = attacked.length > 0 ? oneOfThese(attacked) : `any requirement of ${algorithm.name}`;
     if (asksWhetherItCan({ ...this.first, require: attacked })) fill(this.#target, "Is there such a run?");
     else fill(this.#target, "Can a run violate ", element("b", {}, target), "?");
   }
@@ -361,7 +364,7 @@ export class Algorithm {
       return this.status.answer("", answer, element("strong", {}, words));
     }
 
-    const [result, sentence] = isReach ? reachability(answer) : attack(answer);
+    const [result, sentence] = isReach ? reachability(answer) : attack(answer, attacked);
     const isSettled = outcome === "violated" || outcome === "proved";
     const isPosed = key(question) === key(this.challenge?.check) && outcome === this.challenge?.verdict;
     this.status.answer(

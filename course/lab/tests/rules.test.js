@@ -28,6 +28,10 @@ for (const { check, algorithm } of sample(
   });
 }
 
+test("each page says which requirements it attacks", () => {
+  for (const { check, algorithm } of runs) assert.ok((check.require ?? algorithm.attacks).length > 0, algorithm.name);
+});
+
 const offered = runs.flatMap(({ check, algorithm }) =>
   algorithm.mutants.filter((it) => it.is_offered).map((it) => ({ ...check, mutant: it.id, require: undefined })),
 );

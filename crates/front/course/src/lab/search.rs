@@ -91,10 +91,11 @@ pub(super) fn attacks(
 
     // The usual search on a network is about safety. A higher threshold, or more faults, keep
     // safety and stop all progress.
-    let is_changed = usual.is_some_and(|usual| differs(experiment, shown, usual));
+    let is_changed =
+        usual.is_some_and(|usual| has_bounds(usual) && differs(experiment, shown, usual));
     let has_termination = experiment.descriptor.claims.iter().any(|it| it.requirement == LIVENESS);
     let is_attacked = attacks.iter().any(|name| name == LIVENESS);
-    if experiment.network.is_some() && is_changed && has_termination && !is_attacked {
+    if is_changed && has_termination && !is_attacked {
         attacks.push(LIVENESS.into());
     }
     attacks
@@ -105,6 +106,11 @@ fn differs(experiment: &Experiment, shown: &Question, usual: &Question) -> bool 
     has_moved_threshold(experiment, shown)
         || shown.group != usual.group
         || shown.model != Model::default()
+}
+
+/// Returns false for an entry of `search.toml` that only names requirements.
+fn has_bounds(usual: &Question) -> bool {
+    usual.group.n.is_some()
 }
 
 fn has_moved_threshold(experiment: &Experiment, shown: &Question) -> bool {
@@ -152,7 +158,9 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
             return Ok(verdict);
         }
     }
-    let Some(usual) = usual_question(catalogue, name) else { return ask(shown.clone()) };
+    let Some(usual) = usual_question(catalogue, name).filter(|usual| has_bounds(usual)) else {
+        return ask(shown.clone());
+    };
 
     // The bounds suit only the requirements that they were made for.
     let mut bounded = usual.clone().protocol(name);
