@@ -58,12 +58,8 @@ export function book() {
   const answers = chapters
     .filter((it) => it.homework)
     .map((it) => [`## ${it.number}. ${it.title}`, `> ${it.homework}`, it.answer]);
-  // README and the introduction show the run of `check om -n 3 -f 1`.
-  const { run } = call({ ask: { protocol: "om", n: 3, f: 1 } });
-  const first = file(lastFrame({ view: "processes", show: [] }, [run], ["C", "L1", "L2"]), "Three generals");
   return new Map([
     ["README.md", index],
-    ["three-generals.svg", first],
     ["answers.md", markdown("# Answers to the homework", answers)],
     ...chapters.flatMap(filesOf),
   ]);
