@@ -357,6 +357,10 @@ class Inspection:
                 self._copies.append((namespace, dict(namespace), use._replace(name=base.__name__)))
 
             for name, member in list(vars(base).items()):
+                # From 3.14 on, the compiler keeps the annotations in a function, which is no code
+                # of the protocol.
+                if name in ("__annotate__", "__annotate_func__"):
+                    continue
                 is_reserved = name.startswith(("__", "_quorate_")) or name in DECLARATIONS
                 is_data = not is_enum and not is_reserved
                 if is_data or isinstance(member, types.FunctionType):
@@ -464,7 +468,11 @@ class Inspection:
             module = thing if isinstance(thing, types.ModuleType) else None
             if operation == "LOAD_ATTR" and isinstance(loaded, type):
                 loaded = getattr(loaded, operand, _UNKNOWN)
-            elif operation == "LOAD_CONST":
+            elif operation == "LOAD_COMMON_CONSTANT" and listed[index - 1][0].opname == "COPY":
+                # From 3.14 on, `all(... for ...)` begins with a hidden test that `all` is still the
+                # built-in function. That `is` compares no states, so it is allowed like `is None`.
+                loaded = None
+            elif operation in ("LOAD_CONST", "LOAD_COMMON_CONSTANT"):
                 loaded = operand
             elif operation != "EXTENDED_ARG":
                 loaded = _UNKNOWN if thing is None else thing

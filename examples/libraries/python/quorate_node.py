@@ -2,7 +2,7 @@
 
 An `AsyncNode` also needs `quorate_loop.py`, or the package `quorate-check`.
 
-Derive from `Node` or `AsyncNode`, and call `serve`. The lines are described in docs/line-protocol.md.
+Derive from `Node` or `AsyncNode`, and call `serve`. The lines are described in docs/reference/line-protocol.md.
 """
 
 import asyncio
