@@ -68,7 +68,7 @@ REPLAY_SETTINGS = {
     "max_cancellations": "how often each request and each action may be cancelled",
 }
 
-#: The default of `recovery_ms` for a class with a role that is replayed.
+#: The default of `recovery_ms` for a class with a replayed role, unless it asks for liveness.
 REPLAY_RECOVERY_MS = 60_000
 
 #: The handlers, each with its parameters after `self`.
@@ -189,7 +189,10 @@ class Declaration:
 
         # Real code waits for seconds, so a random run that ended after one would miss most of it.
         if self.has_replay and "recovery_ms" not in written(self.cls):
-            self.recovery_ms = REPLAY_RECOVERY_MS
+            # A run that ends before a long sleep does would be a false violation of liveness.
+            names = [name for cls in self.classes for name in dir(cls)]
+            has_liveness = any(name.startswith(("leads_to", "eventually_always")) for name in names)
+            self.recovery_ms = TIMER_MS_MAX if has_liveness else REPLAY_RECOVERY_MS
 
     def may_be_replayed(self, inspection: Inspection) -> bool:
         """Returns true for a design with services or coroutines, given what its handlers reach.
@@ -451,7 +454,12 @@ class Declaration:
                 self.guarantees.append(offered[name].format(role.name))
 
         if self.has_replay:
-            self.guarantees.append("replayed code does not depend on the order of sets or of ids")
+            self.guarantees += [
+                "replayed code does not depend on the order of sets, or on the values of ids",
+                "no time passes while it computes",
+            ]
+            if self.inspection.uses_packages:
+                self.guarantees.append("the packages that it uses keep no state in their modules")
 
     def _check_construction(self, cls: Any) -> None:
         """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""

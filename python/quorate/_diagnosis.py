@@ -297,7 +297,7 @@ def changed_others(handlers: Handlers, call: Call) -> ProtocolError:
     return ProtocolError(message, place)
 
 
-def hidden_mistake(error: BaseException, place: Place) -> ProtocolError:
+def hidden_mistake(error: BaseException, place: Place, is_replayed: bool = False) -> ProtocolError:
     """Returns the error for a bug, such as a `NameError`, that a broad `except` has caught."""
     kind = type(error).__name__
     text = str(error).partition("\n")[0] or "this line fails"
@@ -306,6 +306,8 @@ def hidden_mistake(error: BaseException, place: Place) -> ProtocolError:
 
     why = f"An except clause hides this {kind}, so the design would do less than it says."
     advice = f"Catch only what you expect, and write except {kind} if this is expected."
+    if is_replayed:
+        advice += " asyncio.gather and asyncio.shield can also drop the exception of a task."
     return ProtocolError(f"{text[0].upper()}{text[1:]} {why} {advice}", place)
 
 

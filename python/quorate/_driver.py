@@ -467,7 +467,9 @@ class Driver(Handlers):
 
     def refuse_growth(self, name: str, what: str, count: int) -> None:
         """Raises `growth_error`. `steps.rs` calls it for an attribute that seems unbounded."""
-        raise growth_error(self.subject, name, what, count)
+        # A replay bounds each loop of a search, and a long random run may count as far as it likes.
+        if not self.subject.has_replay:
+            raise growth_error(self.subject, name, what, count)
 
 
 def growth_error(subject: Declaration, name: str, what: str, count: int) -> ProtocolError:

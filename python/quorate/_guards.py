@@ -23,7 +23,8 @@ class _Guard(_virtual.World):
     def _need_replay(self, *_: Any) -> NoReturn:
         self._step.refuse("This uses the clock or chance.", running_place(), NeedsReplay)
 
-    seconds = choose = unique_bytes = process_id = seeded = _need_replay  # type: ignore[assignment]
+    seconds = choose = unique_bytes = process_id = _need_replay  # type: ignore[assignment]
+    seeded = caches = _need_replay  # type: ignore[assignment]
 
     def refuse(self, message: str) -> NoReturn:
         self._step.refuse(message, running_place())
@@ -54,6 +55,7 @@ class Inspector(_virtual.World):
         #: The process whose object was read last. Such an object may look at the clock.
         self._latest: Live | None = None
         self._refusal: ProtocolError | None = None
+        self._caches: dict[Any, Any] = {}
 
     def attribute(self, history_name: str, name: str) -> Any:
         """Returns the real value of an attribute. It is of a new process, so it may be changed."""
@@ -89,6 +91,9 @@ class Inspector(_virtual.World):
 
     def seeded(self) -> set[Any]:
         return set()
+
+    def caches(self) -> dict[Any, Any]:
+        return self._latest.world.caches() if self._latest else self._caches
 
     def _refuse_chance(self, *_: Any) -> NoReturn:
         self.refuse(f"{self._predicate} may only read, not send or choose.")

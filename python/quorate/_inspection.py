@@ -35,6 +35,7 @@ from typing import Any, NamedTuple
 from ._api import DECLARATIONS, Durable
 from ._errors import NeedsReplay, Place, ProtocolError, is_library
 from ._objects import has_equality, slots_of
+from ._virtual import can_copy_cache
 
 _CHOOSE = "Write self.choose([0, 1]) in a Protocol: both are then searched."
 _CLOCK = "In a Protocol, read the clock with self.now(), and wait with self.set_timer."
@@ -173,6 +174,8 @@ class Inspection:
         self.functions: list[types.FunctionType] = []
         #: The user's functions that are an `async def`.
         self.coroutines: list[Any] = []
+        #: The user's functions with a cache, such as `functools.cache`, that replayed code uses.
+        self.cached_functions: list[Any] = []
         #: The mutable objects that all processes share, by address.
         self.shared: dict[int, tuple[Any, Use]] = {}
         #: Whether the code may tell a subclass of `dict` or `set` from its base, or bypass it.
@@ -318,13 +321,16 @@ class Inspection:
 
         elif hasattr(thing, "cache_info"):
             code = getattr(inspect.unwrap(thing), "__code__", None)
-            if self._is_replayed:
-                # If the function is not pure, the replay notices that it does not repeat itself.
-                self._visit(inspect.unwrap(thing), use)
-            elif code and self.is_own(code.co_filename):
-                message = f"The cache of {code.co_name} is state that all processes share."
-                place = (code.co_filename, code.co_firstlineno)
+            if not (code and self.is_own(code.co_filename)):
+                return
+            message = f"The cache of {code.co_name} is state that all processes share."
+            place = (code.co_filename, code.co_firstlineno)
+            if not self._is_replayed:
                 raise NeedsReplay(f"{message} Remove it: no step is computed twice.", place)
+            if not can_copy_cache(thing):
+                raise ProtocolError(f"{message} {_KEEP}", place)
+            self.cached_functions.append(thing)
+            self._visit(inspect.unwrap(thing), use)
 
         elif callable(thing) or isinstance(thing, _DESCRIPTORS):
             # A bound method, a property or a partial function leads on to the user's code.

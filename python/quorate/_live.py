@@ -8,8 +8,10 @@ Terms:
 - The *cascade* of an event is all that runs until the loop is *idle* again. A step may *stop*
   within a cascade, and the process then *goes on* by an action. An event that comes before that
   *overlaps* the cascade.
-- A callback is *foreign* if it runs the user's code or a library's, and is not merely one by which
-  `asyncio` or this file hands on a result.
+- A callback is *foreign* if it runs the user's code or a library's, or changes what such code can
+  see. One that merely hands the result of a sleep or of a call to its task is not.
+- An *interruption* is a timeout or a cancellation. It cancels a future at once, but the task that
+  awaits this future learns of it only in the next turn.
 - A cascade *spins* if it has more callbacks than one step may have, as a loop of `sleep(0)` does.
 
 Nothing here can be copied. `_replay.py` gets a process into a state by repeating its events.
@@ -75,6 +77,8 @@ class Mark(NamedTuple):
     is_foreign: bool
     #: Whether a turn began with it, and another event could have joined that turn.
     may_be_overlapped: bool
+    #: Whether that event could have been an interruption, which another task might have seen.
+    may_be_interrupted: bool
 
 
 @dataclasses.dataclass
@@ -100,8 +104,14 @@ class _Loop(EventLoop):
         self.polled: list[asyncio.Handle] = []
         #: The tasks that work on a request which would be made again after a crash.
         self.requests: dict[Task, Any] = {}
+        #: The tasks for calls of services that only `gather` or `wait_for` can see.
+        self.private_tasks: set[Task] = set()
 
     def time(self) -> Any:
+        # `asyncio.timeout` adds its delay to one reading, and `call_at` subtracts the next one.
+        caller = sys._getframe(1).f_globals.get("__name__", "")
+        if caller.startswith("asyncio.") or caller == EventLoop.__module__:
+            return self.world.same_seconds(_virtual.MONOTONIC_START)
         return self.world.seconds(_virtual.MONOTONIC_START)
 
     def call_later(self, delay: Any, callback: Any, *arguments: Any, context: Any = None) -> Any:  # type: ignore[override]
@@ -123,6 +133,8 @@ class _Loop(EventLoop):
         # It works on the same request as the code that has made it.
         if _request.get() is not None:
             self.requests[task] = _request.get()
+        if type(coroutine) is Awaitable and _is_called_from("gather", "wait_for"):
+            self.private_tasks.add(task)
         return task
 
     def _refuse_control(self, *_: Any, **__: Any) -> NoReturn:
@@ -132,6 +144,16 @@ class _Loop(EventLoop):
         )
 
     run_forever = run_until_complete = stop = close = set_task_factory = _refuse_control
+
+
+def _is_called_from(*names: str) -> bool:
+    """Returns true if one of these functions of `asyncio` has called the caller's function."""
+    frame: types.FrameType | None = sys._getframe(2)
+    while frame is not None and frame.f_globals.get("__name__") == "asyncio.tasks":
+        if frame.f_code.co_name in names:
+            return True
+        frame = frame.f_back
+    return False
 
 
 def _refusing(what: str) -> Callable[..., NoReturn]:
@@ -176,8 +198,8 @@ class Live:
         self.effects: list[tuple[Any, ...]] = []
 
         self._handler_tasks: dict[Task, _Handler] = {}
-        #: The other tasks that have ended with an exception.
-        self._failed: list[Task] = []
+        #: The other tasks, and the results of `gather`, that have ended with an exception.
+        self._failed: list[asyncio.Future[Any]] = []
         #: The task that has run last.
         self.last_task: Task | None = None
         self._has_had_request = False
@@ -321,7 +343,12 @@ class Live:
     def _cancel(self, task: Task) -> None:
         self._handler_tasks[task].cancellations_left -= 1
         self._handler_tasks[task].is_cancelled = True
+
+        # Another task cancels it, and that may run before it. So it can end at a `sleep(0)` too.
         self._add_polled(task.cancel)
+        self._loop.ready.appendleft(self._loop.polled.pop())
+        if self._left_in_turn:
+            self._left_in_turn += 1
 
     def publish(self) -> list[tuple[Any, ...]]:
         """Returns the effects that give the engines the timers of the loop, as a step ends."""
@@ -442,6 +469,7 @@ class Live:
         """Runs the next callback, and raises an exception that it has left uncaught."""
         loop = self._loop
         may_be_overlapped = self._left_in_turn == 0 and self._expects_event()
+        may_be_interrupted = len(loop.tasks) > 1 and self._expects_interruption()
         if self._left_in_turn == 0:
             loop.ready.extend(self._loop.polled)
             self._loop.polled.clear()
@@ -451,14 +479,19 @@ class Live:
         callback = loop.ready[0]._callback  # type: ignore[attr-defined]
         task: Any = getattr(callback, "__self__", None)
         is_step = isinstance(task, asyncio.Task) and getattr(callback, "__name__", "") != "cancel"
-        self.marks.append(Mark(self._is_foreign(callback, is_step), may_be_overlapped))
+        is_foreign = self._is_foreign(callback, is_step)
+        self.marks.append(Mark(bool(is_foreign), may_be_overlapped, may_be_interrupted))
         if is_step:
             self.last_task = task
             if task in self._handler_tasks:
                 self._handler_tasks[task].has_begun = True
 
         effect_count = len(self.step.effects)
+        ready_count = len(loop.ready)
         loop.run_callback()
+        if is_foreign is None:
+            self.marks[-1] = self.marks[-1]._replace(is_foreign=len(loop.ready) >= ready_count)
+            self._note_gathered(callback)
         if self.step.refusal:
             raise self.step.refusal
         if loop.errors:
@@ -477,30 +510,46 @@ class Live:
             self.is_spinning = False
             self._raise_unretrieved()
 
-    def _is_foreign(self, callback: Any, is_step: bool) -> bool:
+    def _is_foreign(self, callback: Any, is_step: bool) -> bool | None:
+        """Returns `None` for an inner callback of `asyncio`: it is foreign if it wakes anything."""
         if callback is None:
             return False
         if is_step:
-            return type(callback.__self__.get_coro()) is not Awaitable
-        if getattr(callback, "__func__", None) is Live._begin:
-            return True
-        if isinstance(getattr(callback, "__self__", None), asyncio.Future):
-            return False
-        module = getattr(callback, "__module__", None) or ""
-        return not module.startswith("asyncio.") and module not in (__name__, Waits.__module__)
+            return callback.__self__ not in self._loop.private_tasks
 
-    def _expects_event(self) -> bool:
-        """Returns false only if no further event can come before the cascade has ended."""
+        name = getattr(callback, "__name__", "")
+        module = getattr(callback, "__module__", None) or ""
+        if name in ("_on_timeout", "cancel"):
+            # In a process that does nothing else, nobody can see the cancelled future.
+            return len(self._loop.tasks) > 1 or self._is_listening() or self._expects_interruption()
+        if name == "_set_result_unless_cancelled" or module == Waits.__module__:
+            return False
+        return None if module.startswith("asyncio.") and name.startswith("_") else True
+
+    def _note_gathered(self, callback: Any) -> None:
+        """Notes the exception that `gather` or `shield` has passed on, which nobody may await."""
+        if inspect.isfunction(callback) and "outer" in callback.__code__.co_freevars:
+            outer = inspect.getclosurevars(callback).nonlocals["outer"]
+            is_cancelled = isinstance(outer._exception, asyncio.CancelledError)
+            if outer._exception is not None and not is_cancelled and outer not in self._failed:
+                self._failed.append(outer)
+
+    def _is_listening(self) -> bool:
+        """Returns false only if no handler can begin before the cascade has ended."""
         role = self._role
         if role.actions or not role.takes_only_replies or hasattr(role.cls, "on_timer"):
             return True
-
         is_request_polled = any(self._is_request(handle) for handle in self._loop.polled)
         has_had_request = self._has_had_request or is_request_polled
-        if role.has_inputs and (self._handlers.has_many_requests or not has_had_request):
-            return True
-        has_timer = self._timers.can_fire()
-        return bool(self._waits.calls or has_timer or self._waits.resumable or self.cancellable())
+        return role.has_inputs and (self._handlers.has_many_requests or not has_had_request)
+
+    def _expects_event(self) -> bool:
+        """Returns false only if no further event can come before the cascade has ended."""
+        is_waiting = self._waits.calls or self._timers.can_fire() or self._waits.resumable
+        return bool(is_waiting or self._is_listening() or self.cancellable())
+
+    def _expects_interruption(self) -> bool:
+        return self._timers.can_interrupt() or bool(self.cancellable())
 
     def _is_request(self, handle: Any) -> bool:
         return bool(handle._callback == self._begin and handle._args[0].handler == "on_input")
@@ -509,6 +558,7 @@ class Live:
         """Takes the result of a task that has just ended."""
         self._loop.tasks.pop(task, None)
         self._loop.requests.pop(task, None)
+        self._loop.private_tasks.discard(task)
         handler = self._handler_tasks.pop(task, None)
         if handler is None:
             error = None if task.cancelled() else task._exception
@@ -528,13 +578,20 @@ class Live:
             finish(self.process, handler.origin, result, None)
 
     def _raise_unretrieved(self) -> None:
-        """Raises the exception of a task if it is a bug, or if nothing is left that could ask."""
+        """Raises the exception of a task if it is a bug, or if nothing is under way to await it."""
         self._failed = [task for task in self._failed if task._log_traceback]
-        may_be_asked = self._expects_event() and (self._loop.tasks or self._timers)
+        if not self._failed:
+            return
+
+        # A heartbeat goes on for ever, so the bound on its loop ends the wait for the process.
+        has_handler = bool(self._handler_tasks) and (self._expects_event() or bool(self._timers))
+        is_waiting = self._timers or self._waits.calls or self._waits.resumable
+        may_be_awaited = has_handler or (is_waiting and not self.counts.beyond)
         for task in self._failed:
             error: Any = task._exception
-            if isinstance(error, BUGS) or not (may_be_asked or self._timers):
+            if isinstance(error, BUGS) or not may_be_awaited:
                 raise error
+        self.counts.note_unawaited(type(error).__name__)
 
     def is_pending(self, error: BaseException) -> bool:
         """Returns true if an exception is still on its way, as during a `finally` that waits."""
@@ -544,7 +601,12 @@ class Live:
         # The exception may be in a variable, or in a list or a group of exceptions in one.
         things: list[Any] = [task.get_coro() for task in self._loop.tasks]
         seen = set()
-        kinds = (types.CoroutineType, types.AsyncGeneratorType, types.GeneratorType, types.FrameType)
+        kinds = (
+            types.CoroutineType,
+            types.AsyncGeneratorType,
+            types.GeneratorType,
+            types.FrameType,
+        )
         for thing in things:
             if thing is error:
                 return True
@@ -559,6 +621,7 @@ class Live:
     def spin(self) -> None:
         """Notes that a cascade has had as many callbacks as one step may, and has not ended."""
         self.is_spinning = True
+        self.world.spin()
         self.counts.count_spin(waiting_place(self.last_task))
 
     def awaited_calls(self) -> frozenset[Any]:

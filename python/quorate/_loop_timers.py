@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 import dataclasses
+import functools
 import math
 from collections.abc import Callable, Iterable
 from typing import Any
@@ -36,8 +37,11 @@ class _Timer:
 
     handles: list[asyncio.Handle]
     name: str
-    #: The moment of the `Timeline` at which it was set.
+    #: One of the values of `_KINDS`, or "timer" for any other callback.
+    kind: str
+    #: The moment of the `Timeline` at which it was set, and the ticks that had passed since that.
     set_at: int
+    elapsed: int
     #: Its duration, or else its deadline as a `q.Instant`.
     ticks: int
     at: Any = None
@@ -66,6 +70,10 @@ class Timers:
         """Returns true if the engines know of some timer."""
         return any(timer.is_running for timer in self._timers)
 
+    def can_interrupt(self) -> bool:
+        """Returns true if some timer can fire that does more than to end a sleep."""
+        return any(timer.is_running and timer.kind != "sleep" for timer in self._timers)
+
     def summary(self) -> tuple[tuple[str, int], ...]:
         """Returns the name and the duration of each timer."""
         return tuple((timer.name, timer.ticks) for timer in self._timers)
@@ -78,17 +86,22 @@ class Timers:
         self._world.counts.count_wait(place)
 
         # A real timer is a little late, and code that reads the clock after it relies on that.
-        ticks = max(1, round(min(delay, _DELAY_MAX) * TICKS)) + self._world.has_engine_clock
+        ticks = max(1, round(min(delay, _DELAY_MAX) * TICKS))
+        elapsed = self._world.ticks_since_event()
+        if self._world.has_engine_clock:
+            ticks += elapsed + 1
         now = self._world.timeline.now
+        kind = _KINDS.get(getattr(handle._callback, "__name__", ""), "timer")  # type: ignore[attr-defined]
         for timer in self._timers:
             is_open = timer.is_of_loop and not timer.is_running
             if is_open and (timer.set_at, timer.ticks) == (now, ticks):
                 timer.handles.append(handle)
+                timer.elapsed = elapsed
+                timer.kind = kind if timer.kind == "sleep" else timer.kind
                 return
 
-        callback = getattr(handle._callback, "__name__", "")  # type: ignore[attr-defined]
-        name = self._name(_KINDS.get(callback, "timer"), place)
-        self._timers.append(_Timer([handle], name, now, ticks, is_of_loop=True))
+        name = self._name(kind, place)
+        self._timers.append(_Timer([handle], name, kind, now, elapsed, ticks, is_of_loop=True))
         self._note_line(place)
 
     def add_own(self, awaited: Awaitable, callback: Callable[[], Any]) -> Any:
@@ -99,9 +112,11 @@ class Timers:
             raise ValueError(f"a timer runs between 0 ms and a day, not {awaited.ms} ms")
 
         handle = asyncio.TimerHandle(0, callback, (), asyncio.get_running_loop())
-        name = self._name("sleep" if awaited.kind == "sleep" else "timeout", awaited.place)
+        kind = "sleep" if awaited.kind == "sleep" else "timeout"
+        name = self._name(kind, awaited.place)
+        now, elapsed = self._world.timeline.now, self._world.ticks_since_event()
         ticks = round((awaited.ms or 0) * 1000)
-        self._timers.append(_Timer([handle], name, self._world.timeline.now, ticks, awaited.at))
+        self._timers.append(_Timer([handle], name, kind, now, elapsed, ticks, awaited.at))
         self._note_line(awaited.place)
         return handle
 
@@ -128,8 +143,26 @@ class Timers:
         timeline = self._world.timeline
         timeline.advance()
         if timer.at is None:
-            timeline.add(Bound(timer.set_at, timeline.now, -timer.ticks - 1))
-        return timer.handles
+            timeline.add(Bound(timer.set_at, timeline.now, -timer.elapsed - timer.ticks - 1))
+
+        # The engines only compare durations, so they let two sleeps of 1 s and 9.5 s overtake a
+        # timer of 10 s. A real loop would first run that timer.
+        overdue = [other for other in self._timers if self._is_due_before(other, timer)]
+        handles = []
+        for other in sorted(overdue, key=functools.cmp_to_key(self._compare_deadlines)):
+            self._timers.remove(other)
+            handles += other.handles
+        return handles + timer.handles
+
+    def _is_due_before(self, first: _Timer, second: _Timer) -> bool:
+        """Returns true if one timer of `asyncio` surely has an earlier deadline than another."""
+        if not (first.is_of_loop and second.is_of_loop) or self._world.has_engine_clock:
+            return False
+        earlier = Bound(first.set_at, second.set_at, second.ticks - first.ticks - 1)
+        return self._world.timeline.implies(earlier)
+
+    def _compare_deadlines(self, first: _Timer, second: _Timer) -> int:
+        return self._is_due_before(second, first) - self._is_due_before(first, second)
 
     def publish(self, has_new_timers: bool, prompt: Iterable[str]) -> list[tuple[Any, ...]]:
         """Returns the effects that give the engines these timers, at the end of a step.

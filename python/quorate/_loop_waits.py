@@ -162,13 +162,13 @@ class Waits:
         token = object()
         has_expired = False
 
-        def expire() -> None:
+        def cancel() -> None:
             nonlocal has_expired
             has_expired = True
             task.cancel(token)
 
         self._world.counts.count_wait(awaited.place)
-        timer = self._timers.add_own(awaited, expire)
+        timer = self._timers.add_own(awaited, cancel)
         try:
             return await awaited.coroutine
         except asyncio.CancelledError as error:

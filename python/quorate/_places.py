@@ -28,7 +28,9 @@ def running_frames() -> Iterator[types.FrameType]:
     """Yields the frames of the running callback that are not Python's or ours, innermost first."""
     frame: types.FrameType | None = sys._getframe(1)
     while frame is not None and frame.f_code is not EventLoop.run_callback.__code__:
-        if not is_of_python(frame.f_code.co_filename):
+        # `dataclasses` and others make functions from text.
+        file = frame.f_code.co_filename
+        if not is_of_python(file) and file != "<string>":
             yield frame
         frame = frame.f_back
 
@@ -38,6 +40,12 @@ def running_place() -> Place | None:
     places = [(frame.f_code.co_filename, frame.f_lineno) for frame in running_frames()]
     own = (place for place in places if not is_library(place[0]))
     return next(own, places[0] if places else None)
+
+
+def is_library_running() -> bool:
+    """Returns true if the innermost running code that is not Python's is that of a package."""
+    frame = next(running_frames(), None)
+    return frame is not None and is_library(frame.f_code.co_filename)
 
 
 def waiting_frame(task: asyncio.Task[Any]) -> types.FrameType | None:

@@ -14,6 +14,7 @@ A step usually runs the whole cascade of its event (see `_live.py` for that word
 - before the second callback that changes what a predicate reads, so that no state goes unjudged;
 - by a choice, before any turn that another event could join. That is offered only if the cascade
   has two foreign callbacks, because with one the two events might as well come one after the other.
+  The exception is an interruption, whose own cascade has two turns.
 """
 
 from __future__ import annotations
@@ -190,7 +191,7 @@ class Replayer:
         points = 0
         mistakes: Mistakes = {}
         with one_at_a_time:
-            _virtual.install()
+            _virtual.install(self._subject.inspection.cached_functions)
             # The engines run a step again after it has asked for the clock, so it asks at once.
             is_numeric = self._handlers.roles[call.me].name in self._subject.numeric_roles
             if (
@@ -364,7 +365,7 @@ class Replayer:
         """Refuses a bug that a broad `except` has caught, because the code would do less."""
         for mistake, place in mistakes.items():
             if place and not live.is_pending(mistake):
-                raise _diagnosis.hidden_mistake(mistake, place)
+                raise _diagnosis.hidden_mistake(mistake, place, is_replayed=True)
 
     def _choose_stop(self, call: Call, history: History | None, attempt: _Attempt) -> _Stop:
         """Chooses where a step stops: where it must, or before a turn that an event could join."""
@@ -374,13 +375,15 @@ class Replayer:
         # The step that has chosen the last stop could have chosen each later one too.
         was_offered = self._goes_on(call) and history is not None and history.is_chosen_stop
         # Each step of a loop that spins ends with a stop anyway. The first one tells of the bound.
-        if len(foreign) < 2 or was_offered or (live.is_spinning and self._goes_on(call)):
+        if not foreign or was_offered or (live.is_spinning and self._goes_on(call)):
             return usual
 
         # After its last foreign callback, an event might as well come when the loop is idle.
         end = foreign[-1] + 1 if overshot is None else overshot
         start = first + 1 if self._goes_on(call) else 0
         turns = [index for index in range(start, end) if live.marks[index].may_be_overlapped]
+        if len(foreign) == 1:
+            turns = [turn for turn in turns if live.marks[turn].may_be_interrupted]
         stops = [_Stop(turn, is_chosen=True) for turn in turns]
         if not stops:
             return usual

@@ -69,6 +69,12 @@ class Counts:
         if self.beyond is None and self._is_searched:
             self.beyond = bound
 
+    def note_unawaited(self, exception: str) -> None:
+        """Says that a bound, if one is met, may hide that nobody ever awaits a failed task."""
+        remark = f" (a task has raised {exception}, and nothing has awaited it by then)"
+        if self.beyond is not None and not self.beyond.endswith(remark):
+            self.beyond += remark
+
     def _count(self, what: Any, most: int, noun: str, rest: Callable[[], str]) -> None:
         """Counts one more of something, of which a search admits `most`."""
         self._counts[what] += 1

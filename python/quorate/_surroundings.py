@@ -8,16 +8,17 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
+import itertools
 import random
 from collections.abc import Sequence
 from typing import Any, NoReturn
 
 from . import _virtual
-from ._api import Step
+from ._api import Service, Step
 from ._errors import NeedsNumbers, ProtocolError
 from ._handlers import Handlers
 from ._instants import reading_of, suspend
-from ._places import running_place, shown
+from ._places import is_library_running, running_place, shown
 from ._replay_bounds import Bounds, Counts
 from ._timeline import Bound, Timeline
 
@@ -32,6 +33,9 @@ LONG_WAIT_TICKS = 3600 * TICKS
 #: process also starts a little after that of the one before.
 RESTART_TICKS = 30 * 86_400 * TICKS
 SKEW_TICKS = 7
+
+#: A number for each replay of each process.
+_serials = itertools.count()
 
 
 def read_engine_clock(step: Step) -> int:
@@ -63,14 +67,19 @@ class Surroundings(_virtual.World):
         #: Whether each reading is a `float`, and whether the engines give its number.
         self._has_floats = self._role in handlers.subject.numeric_roles  # type: ignore[attr-defined]
         self.has_engine_clock = self._has_floats and handlers.has_clocks
+        #: The clock of the engines at the latest event, and the latest reading that code has got.
         self._engine_ticks = 0
+        self._read_ticks = 0
         #: Whether code has got the number of a time, which later readings must not fall behind.
         self._has_shown_time = False
         # Under synchrony a restart comes at a time that only the engines know.
         if has_booted or (restarts and self._is_timed):
             self.timeline.advance()
         self._id_count = 0
+        self._is_service = issubclass(handlers.roles[me].cls, Service)
+        self._serial = next(_serials)
         self._seeded: set[random.Random] = set()
+        self._caches: dict[Any, Any] = {}
 
         #: The errors for what the code has dropped without awaiting it, in the latest callback.
         self.forgotten: list[ProtocolError] = []
@@ -81,21 +90,41 @@ class Surroundings(_virtual.World):
         """Reads the clock of the engines for a new event, if they give one."""
         if self.has_engine_clock:
             self._engine_ticks = read_engine_clock(self.step)
+            self._read_ticks = max(self._read_ticks, self._engine_ticks)
+
+    def ticks_since_event(self) -> int:
+        """Returns by how much the readings of the code have moved its clock on."""
+        if self.has_engine_clock:
+            return self._read_ticks - self._engine_ticks
+        return self.timeline.elapsed
+
+    def spin(self) -> None:
+        """Lets time pass in a loop that spins, because that loop may wait for the clock."""
+        if not self.has_engine_clock:
+            self.timeline.elapsed += min(self.timeline.elapsed + SHORT_WAIT_TICKS, LONG_WAIT_TICKS)
 
     def has_memory(self) -> bool:
         """Returns true if later results depend on earlier ones, as ids that must not repeat do."""
         has_read_clock = self._has_shown_time or self.has_engine_clock
-        return bool(self._id_count or self._seeded or has_read_clock)
+        return bool(self._id_count or self._seeded or self._caches or has_read_clock)
 
     def seconds(self, start: int) -> Any:
+        # Code divides by the difference of two readings, or reads until the clock has moved.
+        if not self.step.is_in_condition:
+            self.timeline.elapsed += 1
+            self._read_ticks += 1
+        return self.same_seconds(start)
+
+    def same_seconds(self, start: int) -> Any:
+        """Reads the clock, which shows what it has shown last."""
         reading = self.last_seconds(start)
         return float(reading) if self._has_floats else reading
 
     def last_seconds(self, start: int) -> Any:
         """Returns what the clock shows, without fixing any moment."""
         if self.has_engine_clock:
-            return start + self._engine_ticks / TICKS
-        return _virtual.Time(self, {self.timeline.now: 1}, start)
+            return start + self._read_ticks / TICKS
+        return _virtual.Time(self, {self.timeline.now: 1}, start + self.timeline.elapsed / TICKS)
 
     def seconds_at(self, moment: int) -> float:
         self._has_shown_time = True
@@ -159,13 +188,22 @@ class Surroundings(_virtual.World):
 
     def unique_bytes(self, count: int) -> bytes:
         self._id_count += 1
-        return hashlib.shake_128(f"{self._me} {self.boot} {self._id_count}".encode()).digest(count)
+        seed = f"{self._me} {self.boot} {self._id_count}"
+
+        # A fake may keep its data in a table of its module, under an id that it draws when it is
+        # made, as fakeredis does. With equal ids, all replays would then share one server.
+        if self._is_service and self.step.handler == "start" and is_library_running():
+            seed += f" {self._serial}"
+        return hashlib.shake_128(seed.encode()).digest(count)
 
     def process_id(self) -> int:
         return 1000 * (self._me + 1) + self.boot
 
     def seeded(self) -> set[random.Random]:
         return self._seeded
+
+    def caches(self) -> dict[Any, Any]:
+        return self._caches
 
     def forget_coroutine(self, coroutine: Any) -> None:
         message = f"{coroutine.__name__} is an async def, and this call of it is never awaited."

@@ -36,6 +36,8 @@ class Timeline:
     def __init__(self, boot_ticks: int) -> None:
         #: The latest moment. The first is that of the boot.
         self.now = 1
+        #: The ticks that have passed since that moment, while the code has run.
+        self.elapsed = 0
         #: For each moment, the others that are at most so many ticks after it.
         self._edges: dict[int, dict[int, int]] = collections.defaultdict(dict)
         #: The moments whose times are known.
@@ -45,7 +47,8 @@ class Timeline:
     def advance(self) -> None:
         """Adds a moment, which is later than all others."""
         self.now += 1
-        self.add(Bound(self.now - 1, self.now, -1))
+        self.add(Bound(self.now - 1, self.now, -self.elapsed - 1))
+        self.elapsed = 0
 
     def add(self, bound: Bound) -> None:
         """Adds a bound that the earlier ones admit."""
@@ -68,11 +71,12 @@ class Timeline:
         """Returns whether a bound holds, or `None` if some times meet it and others do not."""
         if abs(bound.ticks) > _TICKS_MAX:
             return bound.ticks > 0
-        if self._implies(bound):
+        if self.implies(bound):
             return True
-        return False if self._implies(bound.negated()) else None
+        return False if self.implies(bound.negated()) else None
 
-    def _implies(self, bound: Bound) -> bool:
+    def implies(self, bound: Bound) -> bool:
+        """Returns true if a bound holds for all times that are possible."""
         return self._distance(bound.earlier, bound.later) <= bound.ticks
 
     def _distance(self, start: int, end: int) -> float:

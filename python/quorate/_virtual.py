@@ -15,10 +15,12 @@ import _thread
 import asyncio
 import concurrent.futures
 import contextlib
+import copy
 import ctypes
 import datetime
 import functools
 import gc
+import importlib
 import logging
 import math
 import os
@@ -33,6 +35,7 @@ import warnings
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn
 
+from . import _sqlite
 from ._timeline import Bound
 
 #: What `time.time()` and `time.monotonic()` return at the first boot, in seconds.
@@ -42,8 +45,11 @@ MONOTONIC_START = 1_000_000
 #: A random integer with at most so many values is tried with each of them.
 VALUES_TRIED_MAX = 16
 
-#: A random integer with at least so many values is taken for an id, which no other draw repeats.
-VALUES_OF_ID = 2**31
+#: Two random integers with at least so many values are never equal.
+VALUES_UNIQUE = 2**31
+
+#: A random integer with at least so many values is taken for an id, whose value does not matter.
+VALUES_OF_ID = 2**62
 
 #: What `random.random()` returns in a search. Some distributions take the logarithm of 0.
 _FRACTIONS = (0.001, 0.999)
@@ -116,6 +122,10 @@ class World:
 
     def seeded(self) -> set[random.Random]:
         """Returns the generators to which this process has given a seed. Those are not virtual."""
+        raise NotImplementedError
+
+    def caches(self) -> dict[Any, Any]:
+        """Returns this process's copy of each cached function that it has used."""
         raise NotImplementedError
 
     def forget_coroutine(self, coroutine: Any) -> None:
@@ -308,6 +318,55 @@ class _StandIn:
         return getattr(self.real, name)
 
 
+class _CachedFunction:
+    """A function of the user's with a cache, of which each process has its own copy.
+
+    Real processes share no cache, so `@functools.cache` on `node_id()` gives each its own id.
+    """
+
+    __slots__ = ("_empty", "real")
+
+    def __init__(self, real: Any) -> None:
+        self.real = real
+        self._empty = _empty_copy(real)
+
+    def _own(self) -> Any:
+        world = _world()
+        if world is None:
+            return self.real
+        if self not in world.caches():
+            world.caches()[self] = _empty_copy(self._empty)
+        return world.caches()[self]
+
+    def __call__(self, *arguments: Any, **keywords: Any) -> Any:
+        return self._own()(*arguments, **keywords)
+
+    def __get__(self, instance: Any, owner: Any = None) -> Any:
+        own = self._own()
+        return own.__get__(instance, owner) if hasattr(own, "__get__") else own
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._own(), name)
+
+
+def can_copy_cache(cached: Any) -> bool:
+    """Returns true if each process can get its own copy of a function with a cache."""
+    try:
+        return _empty_copy(cached) is not cached
+    except (TypeError, copy.Error):
+        return False
+
+
+def _empty_copy(cached: Any) -> Any:
+    """Returns a copy of a cached function, with an empty cache. It may be the function itself."""
+    if isinstance(cached, functools._lru_cache_wrapper):
+        return functools.lru_cache(**cached.cache_parameters())(cached.__wrapped__)  # type: ignore[attr-defined]
+    own = copy.deepcopy(cached)
+    if own is not cached and hasattr(own, "cache_clear"):
+        own.cache_clear()
+    return own
+
+
 def refuse_outside(world: World, what: str) -> NoReturn:
     """Refuses code that `what`, which is a value of `_OUTSIDE`."""
     advice = _ADVICE.get(what, _USE_SERVICE)
@@ -329,19 +388,9 @@ def _clock_ns(start: int) -> Callable[[World], Any]:
     return read
 
 
-def _wrapping(real: Callable[..., Any], adapt: Callable[..., Any]) -> _StandIn:
-    """Returns a stand-in that calls the real function, with the argument that `adapt` gives."""
-    # A closure over `real` itself would get the stand-in in its place, like any other.
-    kept = (real,)
-
-    def virtual(world: World, given: Any = None, **options: Any) -> Any:
-        return kept[0](adapt(world, given), **options)
-
-    return _StandIn(real, virtual)
-
-
-def _seconds_or_now(world: World, seconds: Any) -> float:
-    return _wall_number(world) if seconds is None else float(seconds)
+def _convert(name: str, world: World, seconds: Any = None) -> Any:
+    """Calls a function such as `time.gmtime`, whose default is the present."""
+    return _real(name)(_wall_number(world) if seconds is None else float(seconds))
 
 
 def _sleep(world: World, seconds: float) -> None:
@@ -355,8 +404,13 @@ def _fraction(world: World) -> float:
 
 def _below(world: World, count: int) -> int:
     """Returns a random integer from 0 to `count` - 1."""
-    if count >= VALUES_OF_ID:
-        return int.from_bytes(world.unique_bytes(count.bit_length() // 8 + 8), "big") % count
+    if count >= VALUES_UNIQUE:
+        unique = int.from_bytes(world.unique_bytes(count.bit_length() // 8 + 8), "big")
+        if count >= VALUES_OF_ID:
+            return unique % count
+        # It may be an id, or pick a shard. So one value is small and even, and one large and odd.
+        small = unique % (count // 8) * 2
+        return int(world.choose((small, (count - 2 - small) | 1), [unique % count]))
     if count <= VALUES_TRIED_MAX:
         return int(world.choose(range(count)))
     return int(world.choose((0, count - 1), [count * eighths // 8 for eighths in range(1, 8)]))
@@ -366,13 +420,39 @@ def _bits(world: World, count: int) -> int:
     return _below(world, 1 << count)
 
 
+def _bytes(world: World, count: int) -> bytes:
+    if 256**count >= VALUES_OF_ID:
+        return world.unique_bytes(count)
+    return _below(world, 256**count).to_bytes(count, "big")
+
+
+def _strftime(world: World, *arguments: Any) -> Any:
+    return _real("strftime")(*arguments, *([time.localtime()] if len(arguments) == 1 else []))
+
+
+def _asctime(world: World, *arguments: Any) -> Any:
+    return _real("asctime")(*(arguments or [time.localtime()]))
+
+
+def _connect(world: World, *arguments: Any, **keywords: Any) -> Any:
+    connection = _real("connect")(*arguments, **keywords)
+    refuse_file = functools.partial(refuse_outside, world, "changes a real file")
+    _sqlite.confine(connection, _real("connect"), refuse_file)
+    return connection
+
+
 def _uuid1(world: World, *_: Any, **__: Any) -> uuid.UUID:
     return uuid.UUID(bytes=world.unique_bytes(16), version=1)
 
 
-def _as_futures(_: World, awaitables: Any) -> list[Any]:
-    """Starts coroutines in their order. `as_completed` would start them by their addresses."""
-    return list(map(asyncio.ensure_future, awaitables))
+def _as_completed(_: World, fs: Any, **options: Any) -> Any:
+    """Starts coroutines in their order. The real function would start them by their addresses."""
+    return _real("as_completed")(list(map(asyncio.ensure_future, fs)), **options)
+
+
+def _real(name: str) -> Any:
+    """Returns a real function. A variable that held it would get the stand-in, like any other."""
+    return next(it.real for it in _stand_ins() if it.real.__name__ == name)
 
 
 @functools.cache
@@ -382,7 +462,7 @@ def _stand_ins() -> tuple[_StandIn, ...]:
         _StandIn(time.time, _clock(WALL_START)),
         _StandIn(time.time_ns, _clock_ns(WALL_START)),
         _StandIn(time.sleep, _sleep),
-        _StandIn(os.urandom, lambda world, count: world.unique_bytes(count)),
+        _StandIn(os.urandom, _bytes),
         _StandIn(os.getpid, lambda world: world.process_id()),
         _StandIn(random.random, _fraction),
         _StandIn(random.getrandbits, _bits),
@@ -390,13 +470,18 @@ def _stand_ins() -> tuple[_StandIn, ...]:
             _thread.start_new_thread, lambda world, *_: refuse_outside(world, "starts a thread")
         ),
         _StandIn(uuid.uuid1, _uuid1),
-        _wrapping(asyncio.as_completed, _as_futures),
+        _StandIn(asyncio.as_completed, _as_completed),
+        _StandIn(time.strftime, _strftime),
+        _StandIn(time.asctime, _asctime),
     ]
     for name in ("monotonic", "perf_counter", "process_time"):
         stand_ins.append(_StandIn(getattr(time, name), _clock(MONOTONIC_START)))
         stand_ins.append(_StandIn(getattr(time, f"{name}_ns"), _clock_ns(MONOTONIC_START)))
     for real in (time.gmtime, time.localtime, time.ctime):
-        stand_ins.append(_wrapping(real, _seconds_or_now))
+        stand_ins.append(_StandIn(real, functools.partial(_convert, real.__name__)))
+    # Python can be built without SQLite.
+    with contextlib.suppress(ImportError):
+        stand_ins.append(_StandIn(importlib.import_module("sqlite3").connect, _connect))
     return tuple(stand_ins)
 
 
@@ -434,6 +519,14 @@ def _seed(real: Any) -> Callable[..., Any]:
     return _method(real, seed)
 
 
+def _setstate(real: Any) -> Callable[..., Any]:
+    def setstate(world: World, generator: random.Random, state: Any) -> None:
+        real(generator, state)
+        world.seeded().add(generator)
+
+    return _method(real, setstate)
+
+
 def _refusing(real: Any, what: str) -> Callable[..., Any]:
     return _method(real, lambda world, *_, **__: refuse_outside(world, what))
 
@@ -446,6 +539,7 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
         yield generator, "getrandbits", _random_method(generator.getrandbits, _bits)
         yield generator, "_randbelow", _random_method(generator._randbelow, _below)
     yield random.Random, "seed", _seed(random.Random.seed)
+    yield random.Random, "setstate", _setstate(random.Random.setstate)
 
     # No event is audited if a socket or a thread that exists already is used.
     for name in ("send", "sendall", "sendfile", "recv", "recv_into", "recvfrom", "accept"):
@@ -499,7 +593,8 @@ def _replace_references(replacements: dict[int, Any], old: list[Any]) -> None:
     for holder in gc.get_referrers(*old):
         # `isinstance` would run code of the holder, which may be any object.
         cls = type(holder)
-        if holder is replacements or holder is old or cls is _StandIn:
+        is_ours = holder is replacements or holder is old or holder is _cached_functions
+        if is_ours or cls in (_StandIn, _CachedFunction):
             continue
         if cls is types.CellType:
             holder.cell_contents = replacements[id(holder.cell_contents)]
@@ -508,6 +603,8 @@ def _replace_references(replacements: dict[int, Any], old: list[Any]) -> None:
         elif cls is functools.partial and id(holder.func) in replacements:
             function = replacements[id(holder.func)]
             holder.__setstate__((function, holder.args, holder.keywords, vars(holder)))
+        elif cls in (staticmethod, classmethod):
+            holder.__init__(replacements.get(id(holder.__func__), holder.__func__))
         elif cls is dict:
             namespaces.append(holder)
         elif cls.__dictoffset__ and not issubclass(cls, type):
@@ -536,8 +633,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     if event == "open":
         what = "changes a real file" if arguments[2] & _WRITING else None
     elif event == "sqlite3.connect":
-        is_in_memory = ":memory:" in str(arguments[0]) or arguments[0] == ""
-        what = None if is_in_memory else "changes a real file"
+        what = None if _sqlite.is_in_memory(arguments[0]) else "changes a real file"
     else:
         what = _OUTSIDE.get(event)
 
@@ -557,10 +653,27 @@ def _add_audit_hook() -> None:
 _installed: list[contextlib.ExitStack] = []
 
 
-def install() -> None:
+#: The stand-ins for the user's cached functions, by the addresses of those.
+_cached_functions: dict[int, _CachedFunction] = {}
+
+
+def install(cached_functions: Sequence[Any] = ()) -> None:
     """Puts the stand-ins in place, unless they are. It also silences `logging`."""
-    if _installed:
-        return
+    if not _installed:
+        _install_functions()
+    for real in cached_functions:
+        if id(real) not in _cached_functions:
+            stand_in = _cached_functions[id(real)] = _CachedFunction(real)
+            _replace_references({id(real): stand_in}, [real])
+            _installed[0].callback(_restore_cached_function, id(real))
+
+
+def _restore_cached_function(address: int) -> None:
+    stand_in = _cached_functions.pop(address)
+    _replace_references({id(stand_in): stand_in.real}, [stand_in])
+
+
+def _install_functions() -> None:
     _add_audit_hook()
     undo = contextlib.ExitStack()
 
@@ -602,7 +715,7 @@ def uninstall() -> None:
 @functools.cache
 def _real_readers() -> dict[int, str]:
     """Returns the names of the built-in functions that read the clock or chance, by address."""
-    converters = ("gmtime", "localtime", "ctime", "sleep")
+    converters = ("gmtime", "localtime", "ctime", "asctime", "strftime", "sleep", "connect")
     reals = [stand_in.real for stand_in in _stand_ins()]
     return {id(real): real.__name__ for real in reals if real.__name__ not in converters}
 

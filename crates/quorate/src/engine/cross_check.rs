@@ -22,7 +22,7 @@
 //!   the senders are *independent*, as the protocol declares.
 //! - A bound *cuts off* a run if it keeps the search from a step that is possible.
 
-use quorate_checker::network::{Durations, NetworkSearchOptions, SearchFindings};
+use quorate_checker::network::{Durations, NetworkSearchOptions, ROUND_BEYOND_BOUNDS, SearchFindings};
 use quorate_kernel::Faults;
 use quorate_simulator::semantics::{ByzantineStrategy, FaultEvent};
 use quorate_simulator::{CheckedRun, RunBounds, RunPlan};
@@ -202,9 +202,13 @@ impl NetworkRunner<'_> {
     pub(crate) fn run_within(
         &self,
         plan: RunPlan,
-        bounds: RunBounds,
+        mut bounds: RunBounds,
         events_max: u64,
     ) -> Option<(RunPlan, CheckedRun)> {
+        // No search has a state that is beyond the bounds of the protocol's own code.
+        if self.experiment.own_bounds.is_some() {
+            bounds.round.get_or_insert(ROUND_BEYOND_BOUNDS - 1);
+        }
         self.instance.as_dyn().check_within(plan, bounds, events_max)
     }
 }

@@ -173,7 +173,9 @@ impl NetworkRunner<'_> {
     /// one run, so that must not take an interpreter many times the job's `work`.
     fn run_events_max(&self, method: Method, work: Work) -> u64 {
         let is_interpreted = self.experiment.capabilities.handler_cost > 1;
-        if !is_interpreted || method != Method::RandomRuns {
+        // Replayed code may have a day to recover, and may poll once a second until then.
+        let is_replayed = self.experiment.own_bounds.is_some();
+        if !is_interpreted || (method != Method::RandomRuns && !is_replayed) {
             return u64::MAX;
         }
         affordable_events(work.times(4).count_of(self.event_work()))

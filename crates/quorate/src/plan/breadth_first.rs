@@ -100,6 +100,12 @@ pub(super) fn is_shallow(ledger: &Ledger) -> bool {
     last.is_some_and(|search| search.states < states_max) && is_cut_off(ledger)
 }
 
+/// Returns the work of a search with more timeouts. In replayed code each `sleep` is a timeout, so
+/// a search with few of them would cover little.
+pub(super) fn brief_for_timeouts(asked: &Experiment) -> Work {
+    if asked.own_bounds.is_some() { BRIEF.times(4) } else { BRIEF }
+}
+
 /// Raises the bound on timeouts while the searches stay small. The first search has had the
 /// infinite runs without that bound, so these have only the finite ones.
 pub(super) fn deepen(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
@@ -108,7 +114,7 @@ pub(super) fn deepen(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()
             break;
         }
         let narrow = narrowed(asked, first_timing(asked), timeouts)?;
-        let work = Some(scaled(asked, BRIEF));
+        let work = Some(scaled(asked, brief_for_timeouts(asked)));
         scheduler.run("more timeouts", &narrow, Engine::Search(Search::FINITE), work)?;
     }
     Ok(())
