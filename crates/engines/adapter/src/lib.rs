@@ -1,5 +1,5 @@
 //! Runs somebody's library on the engines, through an adapter that speaks the line protocol of
-//! `docs/line-protocol.md` (decision 0057).
+//! `docs/reference/line-protocol.md` (decision 0057).
 //!
 //! A local state is a number. A table knows one history that leads to it, and asks the adapter
 //! once for each pair of a state and an event. Histories with the same `state` share a number. That

@@ -1,4 +1,5 @@
-//! The certificate of a proof for all sizes, as plain data. `docs/all-sizes.md` explains it.
+//! The certificate of a proof for all sizes, as plain data. `docs/explanation/unbounded-proofs.md`
+//! explains it.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};

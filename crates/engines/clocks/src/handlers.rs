@@ -1,6 +1,7 @@
 //! Runs the handlers and the monitors of a protocol on symbolic instants, and caches the results.
 //!
-//! A step means what it means in the simulator: see "Steps" and "Crashes" in docs/model.md.
+//! A step means what it means in the simulator: see "Steps" and "Crashes" in
+//! docs/reference/fault-model.md.
 
 use std::collections::VecDeque;
 use std::hash::Hash;

@@ -1,7 +1,7 @@
 //! The loop of an adapter, through which `quorate check --node COMMAND` drives a library.
 //!
 //! Implement [`Node`], and call [`serve`] from `main`. In a test, `quorate::Adapter::of` runs the
-//! same type without a process. The lines are described in `docs/line-protocol.md`.
+//! same type without a process. The lines are described in `docs/reference/line-protocol.md`.
 //!
 //! [`play`] repeats a counterexample in the library's own tests, without Quorate.
 

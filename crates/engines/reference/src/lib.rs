@@ -1,8 +1,8 @@
 //! Differential testing of the model checker and the simulator against a naive reference checker,
-//! on randomly generated protocols (`docs/verification.md`).
+//! on randomly generated protocols (`docs/explanation/verification.md`).
 //!
-//! - [`model`] is the reference checker, a direct transcription of `docs/model.md`. It uses none of
-//!   the engines under test.
+//! - [`model`] is the reference checker, a direct transcription of `docs/reference/fault-model.md`.
+//!   It uses none of the engines under test.
 //! - [`generator`] derives a small random protocol, with a system model and bounds, from a seed.
 //! - [`differential`] gives the reference and the engines the same question, and compares their
 //!   verdicts.

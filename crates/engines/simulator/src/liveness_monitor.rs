@@ -1,5 +1,5 @@
 //! Online monitors for requirements that cannot be decided from the end of a run alone
-//! (docs/model.md).
+//! (docs/reference/fault-model.md).
 //!
 //! An invariant can be violated temporarily. A process can be waiting at the end of a run although
 //! it is served infinitely often. Such requirements are therefore checked throughout the run.

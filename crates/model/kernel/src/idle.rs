@@ -1,6 +1,6 @@
 //! Tells whether a group is idle: its timers may go on firing, and the messages that they cause may
 //! go on arriving, but none of that changes a state. Such a group is deadlocked, just as one in
-//! which nothing can happen (docs/model.md).
+//! which nothing can happen (docs/reference/fault-model.md).
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;

@@ -1,4 +1,4 @@
-//! The reference checker: a naive, executable transcription of `docs/model.md`.
+//! The reference checker: a naive, executable transcription of `docs/reference/fault-model.md`.
 //!
 //! It enumerates every schedule, fault and lie, and stores whole states in an exact set, without
 //! any reduction. It uses the kernel to call handlers, and shares no code with the engines under

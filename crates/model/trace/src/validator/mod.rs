@@ -1,4 +1,4 @@
-//! An independent check that a trace obeys its system model (docs/model.md).
+//! An independent check that a trace obeys its system model (docs/reference/fault-model.md).
 //!
 //! A counterexample is shown only if it passes [`validate`]. The validator reads only the trace and
 //! shares no code with the engines that generate and minimise runs (McConnell et al. 2011,

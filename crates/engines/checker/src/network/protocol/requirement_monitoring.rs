@@ -1,5 +1,5 @@
 //! Updates the interned observations (a run's recorded inputs, outputs and faults) and evaluates
-//! the requirement monitors on them (see docs/model.md).
+//! the requirement monitors on them (see docs/reference/fault-model.md).
 
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::engine::Step;
