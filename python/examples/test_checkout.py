@@ -1,3 +1,4 @@
+# test_checkout.py
 from checkout import Checkout
 
 import quorate as q

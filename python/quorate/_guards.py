@@ -24,7 +24,7 @@ class _Guard(_virtual.World):
         self._step.refuse("This uses the clock or chance.", running_place(), NeedsReplay)
 
     seconds = choose = unique_bytes = process_id = _need_replay  # type: ignore[assignment]
-    seeded = caches = _need_replay  # type: ignore[assignment]
+    seeded = caches = _need_replay
 
     def refuse(self, message: str) -> NoReturn:
         self._step.refuse(message, running_place())

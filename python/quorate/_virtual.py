@@ -360,7 +360,7 @@ def can_copy_cache(cached: Any) -> bool:
 def _empty_copy(cached: Any) -> Any:
     """Returns a copy of a cached function, with an empty cache. It may be the function itself."""
     if isinstance(cached, functools._lru_cache_wrapper):
-        return functools.lru_cache(**cached.cache_parameters())(cached.__wrapped__)  # type: ignore[attr-defined]
+        return functools.lru_cache(**cached.cache_parameters())(cached.__wrapped__)
     own = copy.deepcopy(cached)
     if own is not cached and hasattr(own, "cache_clear"):
         own.cache_clear()

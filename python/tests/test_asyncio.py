@@ -20,7 +20,8 @@ EXAMPLES = ROOT / "python" / "examples"
 
 #: `main` returns an outcome. `{top}` is code of the module, and `{members}` of the class.
 PROGRAM = """
-import asyncio, contextlib, datetime, os, random, socket, subprocess, threading, time, uuid
+import asyncio, contextlib, datetime, functools, os, random, socket, sqlite3, subprocess, threading
+import time, uuid
 {top}
 
 class Store(q.Service):
@@ -205,6 +206,52 @@ ORDINARY = {
     ),
     "random numbers": ("return random.choice('ab') * random.randint(1, 2)", ["a", "aa", "b", "bb"]),
     "a generator with a seed": ("return random.Random(1).randrange(10)", [2]),
+    "a generator with another's state": (
+        """
+        first, second = random.Random(7), random.Random()
+        second.setstate(first.getstate())
+        return first.randrange(4) == second.randrange(4)
+        """,
+        [True],
+    ),
+    "two readings are never equal": (
+        "start = time.perf_counter()\nreturn 1 / (time.perf_counter() - start) > 0",
+        [True],
+    ),
+    "two sleeps do not overtake a timer that is due before them": (
+        """
+        log = []
+        asyncio.get_running_loop().call_later(10, log.append, "timer")
+        await asyncio.sleep(1)
+        await asyncio.sleep(9.5)
+        return log
+        """,
+        [["timer"]],
+    ),
+    "a timeout has cancelled a future, and its task has not run yet": (
+        """
+        future, seen = asyncio.get_running_loop().create_future(), []
+        async def wait():
+            with contextlib.suppress(TimeoutError):
+                await q.timeout(get(), ms=1000)
+            seen.append("woken")
+        async def get():
+            await future
+        task = asyncio.create_task(wait())
+        await self.store.echo(0)
+        outcome = future.cancelled(), bool(seen)
+        await task
+        return outcome
+        """,
+        [(False, False), (True, False), (True, True)],
+    ),
+    "results in the order of their completion": (
+        """
+        calls = [self.store.echo(1), self.store.echo(2)]
+        return [await call for call in asyncio.as_completed(fs=calls)]
+        """,
+        [[1, 2], [2, 1]],
+    ),
     "ids": ("return len({uuid.uuid4(), uuid.uuid4(), uuid.uuid1(), os.urandom(8)})", [4]),
     "arguments by name": ("return await asyncio.ensure_future(self.store.echo(value=3))", [3]),
 }
@@ -356,6 +403,13 @@ def test_a_cancellation_can_come_at_any_await(program):
     assert q.check(program(careful, f"{members}\nmax_cancellations = 2")).proved
 
 
+def test_a_cancellation_can_come_at_a_sleep_of_no_time(program):
+    # The cancellation once joined the end of the turn, when the task had gone on already.
+    body = "self.is_busy = True\nawait asyncio.sleep(0)\nself.is_busy = False"
+    members = "max_cancellations, is_busy = 1, False\ndef is_final(self): return not self.is_busy"
+    assert q.check(program(body, members)).violated == ["no-deadlock"]
+
+
 def test_a_cancellation_may_never_come(program):
     members = "max_cancellations = 1\ndef eventually_always_over(self): return not self.suspended()"
     assert q.check(program("await asyncio.Event().wait()", members)).violated == ["over"]
@@ -371,6 +425,8 @@ def test_a_cancellation_may_never_come(program):
         ("subprocess.run(['touch', FILE])", "starts a subprocess"),
         ("await asyncio.create_subprocess_exec('touch', FILE)", "starts a subprocess"),
         ("open(FILE, 'w')", "changes a real file"),
+        ("sqlite3.connect(FILE)", "changes a real file"),
+        ("sqlite3.connect(':memory:').execute(f'attach {FILE!r} as x')", "changes a real file"),
         ("time.sleep(1)", "blocks all tasks"),
         ("ESCAPED[0]()", "the real time"),
     ],
@@ -412,6 +468,97 @@ def test_the_clock_is_virtual_however_code_has_named_it(assert_outcomes):
     assert_outcomes(body, [True], top=top)
 
 
+@pytest.mark.parametrize(
+    "today",
+    [
+        "time.strftime('%F')",
+        "time.asctime()[:10]",
+        "sqlite3.connect(':memory:').execute('select date()').fetchone()",
+        "sqlite3.connect(':memory:').execute('select current_date').fetchone()",
+    ],
+)
+def test_a_date_that_is_read_in_c_is_virtual_too(today, assert_outcomes):
+    # With the real clock, no lease in a database would ever expire.
+    body = f"before = {today}\nawait asyncio.sleep(2 * 86_400)\nreturn before == {today}"
+    assert_outcomes(body, [False], is_bounded=True)
+
+
+@pytest.mark.parametrize("draw", ["random.getrandbits(32)", "os.urandom(1)[0]"])
+def test_a_random_number_that_may_pick_a_shard_is_both_even_and_odd(draw, assert_outcomes):
+    assert_outcomes(f"return {draw} % 2", [0, 1], is_bounded=True)
+
+
+def test_a_loop_that_spins_until_a_deadline_ends(program):
+    # The simulator once went beyond the bound on such a loop, and so contradicted the search.
+    body = """
+    end = time.monotonic() + 0.01
+    while time.monotonic() < end:
+        await asyncio.sleep(0)
+    return "late"
+    """
+    assert q.check(program(body, SAFE)).violated == ["done"]
+
+
+def test_a_long_wait_is_no_violation_of_liveness(program):
+    # Random runs once ended after a minute.
+    members = "def eventually_always_done(self): return bool(self.outcomes)"
+    assert not q.check(program("for _ in range(2): await asyncio.sleep(600)", members)).violated
+
+
+def test_each_process_has_its_own_copy_of_a_cache(write):
+    # With one cache for all, both processes got one id, and both agreed on their leader.
+    source = """
+        import asyncio, functools, uuid
+
+        @functools.cache
+        def node_id(): return uuid.uuid4().hex
+
+        @functools.cache
+        def settings(): return {}
+
+        class Node(q.Protocol, n=2, f=0):
+            name = leader = None
+
+            async def on_input(self):
+                await asyncio.sleep(1)
+                assert node_id() == node_id()
+                self.name, self.leader = node_id(), settings().setdefault("leader", node_id())
+
+            @staticmethod
+            def invariant_distinct(processes):
+                return not processes[0].name or processes[0].name != processes[1].name
+
+            @staticmethod
+            def invariant_agree(processes):
+                return len({process.leader for process in processes} - {None}) <= 1
+        """
+    node = load(str(write(source)), "Node")
+    assert q.check(node, require="distinct").proved
+    assert q.check(node, require="agree").violated == ["agree"]
+
+
+def test_no_two_replays_share_the_server_of_fakeredis(write):
+    # fakeredis finds a server by a random id, and each replay once drew the same one.
+    source = """
+        import asyncio, fakeredis
+
+        class Node(q.Protocol, n=2, f=0):
+            redis, links, has_won = q.role(fakeredis.FakeRedis), "reliable", False
+
+            async def on_input(self):
+                self.has_won = await self.redis.set("lock", 1, nx=True)
+
+            @staticmethod
+            def invariant_one_winner(processes):
+                return not all(process.has_won for process in processes)
+
+            @staticmethod
+            def invariant_some_winner(processes):
+                return any(process.has_won is not None for process in processes)
+        """
+    assert q.check(load(str(write(source)), "Node")).proved
+
+
 def test_the_real_functions_are_back_after_a_check(program):
     def current():
         return time.time, os.urandom, random.Random.random, vars(datetime.datetime)["now"]
@@ -427,6 +574,10 @@ def test_the_real_functions_are_back_after_a_check(program):
         "self.task = asyncio.create_task(self.store.echo(0))\nself.task.add_done_callback(len)",
         "async def fail(): raise KeyError\nasyncio.create_task(fail())",
         "async def fail(): assert False\nasyncio.create_task(fail())\nawait asyncio.sleep(1)",
+        "async def fail(): raise KeyError\nself.both = asyncio.gather(fail(), asyncio.sleep(0))",
+        "async def fail(): raise KeyError\n"
+        "async def beat():\n    while True: await asyncio.sleep(1)\n"
+        "self.tasks = asyncio.create_task(fail()), asyncio.create_task(beat())",
         "try: assert await asyncio.sleep(0)\nfinally: await self.store.echo(0)",
     ],
 )

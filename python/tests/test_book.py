@@ -24,6 +24,7 @@ PAGES = [
     "tutorials/check-a-library.md",
     "tutorials/explore-paxos.md",
     "tutorials/python-protocol.md",
+    "how-to/asyncio.md",
     "how-to/byzantine-faults.md",
     "how-to/ci.md",
     "how-to/debug-a-handler.md",
@@ -57,6 +58,13 @@ def expect_text(path, text):
 @pytest.mark.parametrize("page", PAGES)
 def test_a_page_does_what_it_shows(page, tmp_path):
     expect_text(DOCS / page, book.follow(DOCS / page, tmp_path))
+
+
+def test_the_page_on_asyncio_shows_the_files_of_the_examples(tmp_path):
+    book.save_programs(DOCS / "how-to/asyncio.md", tmp_path)
+    for name in ("checkout.py", "test_checkout.py"):
+        example = (ROOT / "python" / "examples" / name).read_text("utf-8")
+        assert (tmp_path / name).read_text("utf-8") == example
 
 
 def test_a_wrong_output_is_noticed_and_corrected(tmp_path):

@@ -324,8 +324,6 @@ MISUSES = [
     ("self.any_of({now, now + 1})", "sorted"),
     ("self.send(0, f'at {now}')", "the text of an instant"),
     ("self.invoke('write', now)", "cannot judge an instant"),
-    ("time.monotonic()", "self.now()"),
-    ("datetime.datetime.now()", "self.now()"),
 ]
 
 MISUSING = """
@@ -350,6 +348,13 @@ class Misusing(q.Protocol, n=1, f=0):
 def test_a_misuse_is_refused_with_its_line_even_if_it_is_caught(statement, advice, write):
     error = refusal(load(str(write(MISUSING.format(statement))), "Misusing"))
     assert advice in error.message and statement in str(error)
+
+
+@pytest.mark.parametrize("reading", ["time.monotonic()", "datetime.datetime.now()"])
+def test_a_class_that_also_reads_pythons_clock_is_replayed(reading, write):
+    cls = load(str(write(MISUSING.format(f"self.started = {reading}"))), "Misusing")
+    verdict = q.check(cls, require="no-exception")
+    assert not verdict.violated and any("replayed" in clause for clause in verdict.assumes)
 
 
 def test_a_token_that_is_made_from_the_text_of_an_instant_is_refused():

@@ -553,40 +553,48 @@ REFUSED = [
     ("self.store.get(1)", "never awaited"),
     ("self.helper()", "helper is an async def"),
     ("if self.store.get(1): pass", "Write await before it"),
-    ("self.x = self.store.get(1)", "never awaited"),
-    ("call = self.store.get(1)\nawait call\nawait call", "is kept during this wait"),
-    ("await asyncio.sleep(1)", "Use q.sleep"),
-    ("async with self.store: pass", "async with"),
-    ("async for it in self.store: pass", "async for"),
-    ("with contextlib.suppress(KeyError): await q.sleep()", "cannot wait"),
-    ("self.x = [await self.store.get(it) for it in (1, 2)]", "A comprehension cannot wait"),
-    ("self.x = 0 < 1 < await self.store.get(1)", "chain of comparisons"),
-    ("for it in {1, 2}: await self.store.get(it)", "needs a list, a tuple or a range"),
-    ("for it in enumerate('ab'): await self.store.get(it)", "needs a list, a tuple or a range"),
-    ("later = lambda: 1\nself.x = await self.store.get(1) or later()", "later is kept"),
-    ("self.x = [[]]\nboth = (self.x[0], 1)\nawait q.sleep() or both", "shares a list"),
-    ("async def inner(): pass", "Make this async def a method"),
-    ("await q.timeout(q.sleep(9), ms=5)", "q.timeout takes one call"),
-    ("await q.timeout(q.timeout(self.helper(), ms=9), ms=5)", "q.timeout takes one call"),
     ("q.timeout(self.helper(), ms=5)", "never awaited"),
-    ("q.spawn(q.timeout(self.helper(), ms=5))", "takes calls of services"),
-    ("await q.gather(q.timeout(self.helper(), ms=5))", "takes calls of services"),
-    ("self.x = asyncio.CancelledError and asyncio.current_task()", "uses asyncio"),
-    ("await q.gather(self.helper())", "takes calls of services"),
     ("await q.quorum([self.store.get(1), self.store.get(2)])", "different processes"),
     ("await q.until(self.x)", "takes a function"),
-    ("condition = q.until(lambda: False)\nawait condition", "where it is awaited"),
     ("await q.until(lambda: self.output(1))", "may only read"),
-    ("self.x = f'{self.x}{await self.store.get(1)}'", "before this f-string"),
-    ("await q.sleep()\nraise", "a bare raise outside"),
-    ("self.x = KeyError().__cause__", "__cause__ is not supported"),
-    ("self.x = locals()", "cannot list its variables"),
     ("await self.store.put(1, len)", "not plain data"),
 ]
 
+#: Bodies that the compiler cannot follow, and that are right.
+BEYOND_THE_COMPILER = [
+    "call = self.store.get(1)\nawait q.sleep()\nawait call",
+    "await asyncio.sleep(1)",
+    "with contextlib.suppress(KeyError): await q.sleep()",
+    "[await self.store.get(it) for it in (1, 2)]",
+    "0 < 1 < await self.store.get(1, 2)",
+    "for it in {1, 2}: await self.store.get(it)",
+    "for it in enumerate('ab'): await self.store.get(it)",
+    "later = lambda: 1\nself.x = await self.store.get(1) or later()",
+    "self.x = [[]]\nboth = (self.x[0], 1)\nawait q.sleep() or both",
+    "async def inner(): pass",
+    "await q.timeout(q.sleep(1), ms=5)",
+    "await q.timeout(q.timeout(self.helper(), ms=9), ms=5)",
+    "q.spawn(q.timeout(self.helper(), ms=5))",
+    "await q.gather(q.timeout(self.helper(), ms=5))",
+    "asyncio.current_task()",
+    "await q.gather(self.helper())",
+    "condition = q.until(lambda: True)\nawait condition",
+    "self.x = f'{self.x}{await self.store.get(1)}'",
+    "self.x = KeyError().__cause__",
+    "locals()",
+]
 
-@pytest.mark.parametrize(("body", "words"), REFUSED, ids=[it[0][-40:] for it in REFUSED])
-def test_what_cannot_be_supported_is_refused_with_its_line(write, body, words):
+#: Bodies that the compiler cannot follow, and for which Python raises an exception.
+RAISING = [
+    "call = self.store.get(1)\nawait call\nawait call",
+    "async with self.store: pass",
+    "async for it in self.store: pass",
+    "await q.sleep()\nraise",
+]
+
+
+def client_with(write, body):
+    """Returns the file of a class whose `on_input` has a body."""
     head = """
         import asyncio, contextlib
         class Client(q.Protocol, n=1):
@@ -595,14 +603,29 @@ def test_what_cannot_be_supported_is_refused_with_its_line(write, body, words):
             async def helper(self): pass
             async def on_input(self):
         """
-    file = write(textwrap.dedent(head).rstrip(" ") + textwrap.indent(body, " " * 8))
+    return write(textwrap.dedent(head).rstrip(" ") + textwrap.indent(body, " " * 8))
+
+
+@pytest.mark.parametrize(("body", "words"), REFUSED, ids=[it[0][-40:] for it in REFUSED])
+def test_a_mistake_in_a_wait_is_refused_with_its_line(write, body, words):
+    file = client_with(write, body)
     with pytest.raises(q.ProtocolError, match=re.escape(words)) as refusal:
         q.check(load(str(file), "Client"))
-    last = len(file.read_text().splitlines())
-    assert refusal.value.lineno in ((last, last - 1) if "\n" in body else (last,))
+    assert refusal.value.lineno == len(file.read_text().splitlines())
 
 
-def test_a_handler_whose_file_has_changed_is_refused(write):
+@pytest.mark.parametrize("body", BEYOND_THE_COMPILER)
+def test_what_the_compiler_cannot_follow_is_run_to_its_end(write, body):
+    file = client_with(write, f"{body}\nself.x = 5")
+    assert q.check(load(str(file), "Client")).violated == ["invariant"]
+
+
+@pytest.mark.parametrize("body", RAISING)
+def test_what_the_compiler_cannot_follow_raises_what_python_does(write, body):
+    assert q.check(load(str(client_with(write, body)), "Client")).violated == ["no-exception"]
+
+
+def test_a_handler_whose_file_has_changed_is_checked_as_it_was_loaded(write):
     source = """
         class Client(q.Protocol, n=1):
             x = 0
@@ -611,8 +634,7 @@ def test_a_handler_whose_file_has_changed_is_refused(write):
         """
     cls = load(str(write(source)), "Client")
     write(source.replace("1 + 1", "1 + 2  # a longer file"))
-    with pytest.raises(q.ProtocolError, match="missing or has changed"):
-        q.check(cls)
+    assert q.check(cls).proved
 
 
 @pytest.mark.parametrize(

@@ -22,7 +22,9 @@
 //!   the senders are *independent*, as the protocol declares.
 //! - A bound *cuts off* a run if it keeps the search from a step that is possible.
 
-use quorate_checker::network::{Durations, NetworkSearchOptions, ROUND_BEYOND_BOUNDS, SearchFindings};
+use quorate_checker::network::{
+    Durations, NetworkSearchOptions, ROUND_BEYOND_BOUNDS, SearchFindings,
+};
 use quorate_kernel::Faults;
 use quorate_simulator::semantics::{ByzantineStrategy, FaultEvent};
 use quorate_simulator::{CheckedRun, RunBounds, RunPlan};

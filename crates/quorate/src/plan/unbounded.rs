@@ -351,7 +351,8 @@ fn search_any_timeouts(
         return Ok(());
     }
 
-    let work = scaled(asked, if wants_proof(asked) { USUAL } else { BRIEF });
+    let work = if wants_proof(asked) { USUAL } else { breadth_first::brief_for_timeouts(asked) };
+    let work = scaled(asked, work);
     let search = Search { any_timeouts: true, ..Search::FINITE };
     scheduler.run("any timeouts", narrow, Engine::Search(search), Some(work))
 }
