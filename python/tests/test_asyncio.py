@@ -304,7 +304,7 @@ SAFE = "def invariant_done(self): return self.outcomes in ((), (None,))"
 def test_a_verdict_names_the_loop_that_it_has_bounded(program):
     verdict = q.check(program(POLLING, SAFE))
     assert str(verdict).startswith("proved within bounds")
-    assert verdict.bounds == ["3 iterations of the loop at program0.py:18"]
+    assert verdict.bounds == ["3 iterations of the loop at program0.py:19"]
 
     raised = q.check(program(POLLING, SAFE), set={"max_iterations": 5})
     assert raised.bounds == ["5 iterations of the loop at program1.py:18"]

@@ -353,7 +353,7 @@ def test_a_misuse_is_refused_with_its_line_even_if_it_is_caught(statement, advic
 @pytest.mark.parametrize("reading", ["time.monotonic()", "datetime.datetime.now()"])
 def test_a_class_that_also_reads_pythons_clock_is_replayed(reading, write):
     cls = load(str(write(MISUSING.format(f"self.started = {reading}"))), "Misusing")
-    verdict = q.check(cls, require="no-exception")
+    verdict = q.sweep(cls, require="no-exception", runs=3)
     assert not verdict.violated and any("replayed" in clause for clause in verdict.assumes)
 
 

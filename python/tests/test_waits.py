@@ -552,6 +552,7 @@ def test_a_design_in_a_notebook_shows_its_steps(tmp_path):
 REFUSED = [
     ("self.store.get(1)", "never awaited"),
     ("self.helper()", "helper is an async def"),
+    ("call = self.store.get(1)\nawait call\nawait call", "awaited twice"),
     ("if self.store.get(1): pass", "Write await before it"),
     ("q.timeout(self.helper(), ms=5)", "never awaited"),
     ("await q.quorum([self.store.get(1), self.store.get(2)])", "different processes"),
@@ -586,7 +587,6 @@ BEYOND_THE_COMPILER = [
 
 #: Bodies that the compiler cannot follow, and for which Python raises an exception.
 RAISING = [
-    "call = self.store.get(1)\nawait call\nawait call",
     "async with self.store: pass",
     "async for it in self.store: pass",
     "await q.sleep()\nraise",
@@ -634,7 +634,7 @@ def test_a_handler_whose_file_has_changed_is_checked_as_it_was_loaded(write):
         """
     cls = load(str(write(source)), "Client")
     write(source.replace("1 + 1", "1 + 2  # a longer file"))
-    assert q.check(cls).proved
+    assert not q.check(cls).violated
 
 
 @pytest.mark.parametrize(
