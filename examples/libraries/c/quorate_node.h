@@ -44,6 +44,8 @@ struct quorate_library {
 };
 
 struct quorate_kept {
+    /* The sender and the receiver of a message, or the owner of a disk twice. */
+    int from, to;
     char *text;
     void *bytes;
     struct quorate_kept *next[2];
@@ -51,6 +53,7 @@ struct quorate_kept {
 
 static struct {
     FILE *out;
+    int me;
     bool is_replay;
     long long microseconds;
     jmp_buf after_panic;
@@ -100,46 +103,49 @@ _Noreturn void __assert_fail(const char *text, const char *file, unsigned line, 
 #endif
 
 /* Returns the place of a text in a tree. The bits of the text's hash (FNV-1a) are the path to it. */
-static inline struct quorate_kept **quorate_place(struct quorate_kept **place, const char *text) {
-    unsigned long long hash = 0xcbf29ce484222325;
+static inline struct quorate_kept **quorate_place(struct quorate_kept **place, int from, int to, const char *text) {
+    unsigned long long hash = 0xcbf29ce484222325 + from * QUORATE_NODES_MAX + to;
     for (const char *at = text; *at; at++) hash = (hash ^ (unsigned char)*at) * 0x100000001b3;
-    for (; *place && strcmp((*place)->text, text); hash >>= 1) place = &(*place)->next[hash & 1];
+    for (; *place && ((*place)->from != from || (*place)->to != to || strcmp((*place)->text, text)); hash >>= 1)
+        place = &(*place)->next[hash & 1];
     return place;
 }
 
-static inline const void *quorate_find(struct quorate_kept **tree, const char *text) {
-    const struct quorate_kept *found = *quorate_place(tree, text);
+static inline const void *quorate_find(struct quorate_kept **tree, int from, const char *text) {
+    const struct quorate_kept *found = *quorate_place(tree, from, quorate.me, text);
     return found ? found->bytes : NULL;
 }
 
-static inline void quorate_keep(struct quorate_kept **tree, const char *text, const void *bytes, size_t size) {
-    struct quorate_kept **place = quorate.is_replay ? NULL : quorate_place(tree, text), *new;
+static inline void quorate_keep(struct quorate_kept **tree, int to, const char *text, const void *bytes, size_t size) {
+    struct quorate_kept **place = quorate.is_replay ? NULL : quorate_place(tree, quorate.me, to, text), *new;
     if (!place || *place) return;
     if (!(new = calloc(1, sizeof *new)) || !(new->text = strdup(text)) || !(new->bytes = malloc(size + 1))) abort();
     memcpy(new->bytes, bytes, size);
+    new->from = quorate.me;
+    new->to = to;
     *place = new;
 }
 
 /* Sends a message. The first word of its label is its kind, and no other message has that label. */
 static inline void quorate_send(int to, const char *label, const void *message, size_t size) {
-    quorate_keep(&quorate.messages, label, message, size);
+    quorate_keep(&quorate.messages, to, label, message, size);
     quorate_say("send %d %s", to, label);
 }
 
-/* Says all that survives a crash. No other disk has this text. */
+/* Says all that survives a crash. No other disk of this node has this text. */
 static inline void quorate_disk(const char *text, const void *disk, size_t size) {
-    quorate_keep(&quorate.disks, text, disk, size);
+    quorate_keep(&quorate.disks, quorate.me, text, disk, size);
     quorate_say("disk %s", text);
 }
 
 /* Says what else the disk may hold after a crash, since it was written and not yet synced. */
 static inline void quorate_unsynced(const char *text, const void *disk, size_t size) {
-    quorate_keep(&quorate.disks, text, disk, size);
+    quorate_keep(&quorate.disks, quorate.me, text, disk, size);
     quorate_say("unsynced %s", text);
 }
 
 static inline void quorate_handle(const struct quorate_library *library, char *rest) {
-    static int me;
+    int me = quorate.me;
     char *verb = strsep(&rest, " "), *first = strsep(&rest, " ");
     if (!strcmp(verb, "hello")) {
         quorate_say("name %s\nlinks %s", library->name, library->links);
@@ -153,12 +159,12 @@ static inline void quorate_handle(const struct quorate_library *library, char *r
         quorate.microseconds = (long long)(atof(first) * 1000 + 0.5);
         return;
     } else if (!strcmp(verb, "use")) {
-        me = atoi(first);
+        quorate.me = atoi(first);
         return;
     } else if (!strcmp(verb, "boot")) {
-        library->boot(me, atoi(rest), quorate_find(&quorate.disks, strchr(rest, ' ') + 1));
+        library->boot(me, atoi(rest), quorate_find(&quorate.disks, me, strchr(rest, ' ') + 1));
     } else if (!strcmp(verb, "recv")) {
-        library->receive(me, atoi(first), quorate_find(&quorate.messages, rest));
+        library->receive(me, atoi(first), quorate_find(&quorate.messages, atoi(first), rest));
     } else if (!strcmp(verb, "timer")) {
         library->timer(me, first);
     } else if (!strcmp(verb, "task")) {

@@ -202,9 +202,25 @@ static inline void quorate_give(const struct quorate_library *library, char *lin
     free(text);
 }
 
-/* Gives the events of a file to new nodes, and returns how many have happened. The run ends early if
- * the library now acts so that it cannot go on. If the nodes violate a requirement, or the file
- * cannot be read or has no events, it prints why to standard error, and returns -1. */
+/* Returns true if the file allows the run to end after so many events. */
+static inline bool quorate_end_early(struct quorate_player *player, FILE *file, int played) {
+    char wanted[32], *line = NULL;
+    size_t capacity = 0;
+    bool is_allowed = false;
+    snprintf(wanted, sizeof wanted, "ends after %d", played);
+    for (rewind(file); !is_allowed && getline(&line, &capacity, file) > 0;) {
+        line[strcspn(line, "\r\n")] = 0;
+        is_allowed = !strcmp(line, wanted);
+    }
+    free(line);
+    return is_allowed || quorate_fail(player, "the run cannot go on here, so the rest is not tested: "
+                                              "if a repair is the reason, add the line `%s` to the file", wanted);
+}
+
+/* Gives the events of a file to new nodes, and returns how many have happened. If the nodes violate a
+ * requirement, or the file cannot be read or has no events, it prints why to standard error, and returns
+ * -1. If the library now acts so that the run cannot go on after N events, it does so too, unless the
+ * file has the line `ends after N`. */
 static inline int quorate_play(const struct quorate_library *library, const char *path) {
     struct quorate_player player = {.path = path};
     for (int node = 0; node < QUORATE_NODES_MAX; node++) player.clocks[node] = INFINITY;
@@ -214,8 +230,8 @@ static inline int quorate_play(const struct quorate_library *library, const char
     char *line = NULL, *event;
     size_t capacity = 0;
     int played = 0;
-    bool is_right = true;
-    while (is_right && getline(&line, &capacity, file) > 0) {
+    bool is_right = true, can_go_on = true;
+    while (is_right && can_go_on && getline(&line, &capacity, file) > 0) {
         line[strcspn(line, "\r\n")] = 0;
         player.line_number++;
         char *rest = (char *)quorate_rest(line);
@@ -224,14 +240,14 @@ static inline int quorate_play(const struct quorate_library *library, const char
             if (quorate_after(rest, "!use")) player.me = (unsigned)atoi(quorate_rest(rest)) % QUORATE_NODES_MAX;
             quorate_give(library, rest, &player.saved);
         } else if (quorate_after(line, ">")) {
-            if (!(event = quorate_as_it_can_happen(&player, rest))) break;
+            if (!(can_go_on = (event = quorate_as_it_can_happen(&player, rest)) != NULL)) break;
             quorate_give(library, event, &player.answers[player.me]);
             free(event);
             quorate_clear(&player.saved);
             played++;
             is_right = quorate_judge(&player);
         } else if (quorate_after(line, ".")) {
-            if (!quorate_can_go_on(&player)) break;
+            can_go_on = quorate_can_go_on(&player);
         } else if (quorate_after(line, "exact")) {
             player.is_exact = true;
         } else if (quorate_after(line, "traitor")) {
@@ -244,6 +260,7 @@ static inline int quorate_play(const struct quorate_library *library, const char
             quorate_add(&player.saved, "%s", line);
         }
     }
+    if (!can_go_on) is_right = quorate_end_early(&player, file, played);
     if (is_right && played == 0) is_right = quorate_fail(&player, "it has no events: save a run with --trace FILE.lines");
 
     free(line);

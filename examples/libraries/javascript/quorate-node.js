@@ -318,8 +318,9 @@ class Player {
 }
 
 // Gives the events of a file from `quorate check --trace FILE.lines` to new nodes, and returns how
-// many have happened. The run ends early if the library now acts so that it cannot go on. It throws
-// if the nodes violate a requirement, or the file has no events.
+// many have happened. It throws if the nodes violate a requirement, or the file has no events. If the
+// library now acts so that the run cannot go on after N events, it throws too, unless the file has the
+// line `ends after N`.
 async function play(library, path) {
   const lines = fs.readFileSync(path, "utf8").split(/\r?\n/);
   if (!lines.some((line) => line.startsWith("> boot "))) {
@@ -330,6 +331,14 @@ async function play(library, path) {
   const player = new Player();
   let played = 0;
   let saved = [];
+  const endEarly = (index) => {
+    if (lines.includes(`ends after ${played}`)) return played;
+    throw new Error(
+      `${path}:${index + 1}: the run cannot go on here, so the rest is not tested: ` +
+        `if a repair is the reason, add the line \`ends after ${played}\` to the file`,
+    );
+  };
+
   try {
     for (const [index, line] of lines.entries()) {
       const [keyword, rest] = split(line);
@@ -339,10 +348,10 @@ async function play(library, path) {
         await answer(rest);
       } else if (keyword === ">") {
         const event = player.asItCanHappen(rest);
-        if (event === null) break;
+        if (event === null) return endEarly(index);
         player.answers[player.me] = (await answer(event)).split("\n");
         [played, saved, violation] = [played + 1, [], player.judge()];
-      } else if (keyword === "." && !player.canGoOn(saved)) break;
+      } else if (keyword === "." && !player.canGoOn(saved)) return endEarly(index);
       else if (keyword === "exact") player.isExact = true;
       else if (keyword === "traitor") player.traitors.push(Number(rest));
       else if (keyword === "clocks") player.clocks = rest.split(" ").map(Number);

@@ -6,9 +6,14 @@
 
 static struct { int n, count; } nodes[QUORATE_NODES_MAX];
 
-static void boot(int me, int n, const void *disk) {
+/* The text of a disk leaves out its owner. */
+struct disk { int owner, count; };
+
+static void boot(int me, int n, const void *stored) {
+    const struct disk *disk = stored;
+    assert(!disk || disk->owner == me);
     nodes[me].n = n;
-    nodes[me].count = disk ? *(const int *)disk : 0;
+    nodes[me].count = disk ? disk->count : 0;
 }
 
 static void receive(int me, int from, const void *count) { nodes[me].count += *(const int *)count + from; }
@@ -40,12 +45,12 @@ static void call(int me, const char *name, int member, int id) {
 
 static void describe(int me) {
     char text[12];
-    int next = nodes[me].count + 1;
+    struct disk now = {me, nodes[me].count}, next = {me, now.count + 1};
     quorate_say("state %d of %d", me, nodes[me].n);
-    sprintf(text, "%d", next);
+    sprintf(text, "%d", next.count);
     quorate_unsynced(text, &next, sizeof next);
     sprintf(text, "%d", nodes[me].count);
-    quorate_disk(text, &nodes[me].count, sizeof(int));
+    quorate_disk(text, &now, sizeof now);
 }
 
 int main(int count, char **arguments) {

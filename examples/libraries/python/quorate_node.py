@@ -340,9 +340,10 @@ def _answers(cls, lines):
 def play(cls, path):
     """Gives the events of a file from `quorate check --trace FILE.lines` to new nodes.
 
-    Returns how many events have happened. The run ends early if the library now acts so that it
-    cannot go on. Raises `AssertionError` if the nodes violate a requirement, and `ValueError` if the
-    file has no events or the adapter reports an error.
+    Returns how many events have happened. Raises `AssertionError` if the nodes violate a requirement,
+    and `ValueError` if the file has no events or the adapter reports an error. If the library now acts
+    so that the run cannot go on after N events, that is a `ValueError` too, unless the file has the
+    line `ends after N`.
     """
     with open(path, encoding="utf-8") as file:
         lines = file.read().split("\n")
@@ -413,6 +414,14 @@ class _Player:
 
             if violation:
                 raise AssertionError(f"{path}:{number}: violated: {violation}")
+        else:
+            return played
+
+        if f"ends after {played}" not in lines:
+            raise ValueError(
+                f"{path}:{number}: the run cannot go on here, so the rest is not tested: "
+                f"if a repair is the reason, add the line `ends after {played}` to the file"
+            )
         return played
 
     def said(self, node, keyword):

@@ -84,8 +84,8 @@ pub struct Out<N: Node> {
     text: String,
     /// The messages by sender, receiver and label, each with its `Debug` text.
     messages: HashMap<(u64, u64, String), (String, N::Message)>,
-    /// The disks by their `Debug` texts.
-    disks: HashMap<String, N::Disk>,
+    /// The disks by their nodes and their `Debug` texts.
+    disks: HashMap<(u64, String), N::Disk>,
 }
 
 impl<N: Node> Out<N> {
@@ -124,7 +124,7 @@ impl<N: Node> Out<N> {
     fn store(&mut self, keyword: &str, disk: N::Disk) {
         let text = format!("{disk:?}");
         say!(self, "{keyword} {text}");
-        self.disks.entry(text).or_insert(disk);
+        self.disks.entry((self.me, text)).or_insert(disk);
     }
 
     /// Sends a message. It is remembered under its label, so it is never parsed.
@@ -223,7 +223,7 @@ impl<N: Node> Server<N> {
             ("use", me, _) => return me.parse().ok().map(|me| out.me = me),
             ("boot", _, rest) => {
                 let (n, disk) = rest.split_once(' ')?;
-                let disk = out.disks.get(disk).cloned();
+                let disk = out.disks.get(&(out.me, disk.to_owned())).cloned();
                 nodes.insert(out.me, N::boot(out.me, n.parse().ok()?, disk));
             }
             ("recv", from, label) => {

@@ -10,9 +10,22 @@ struct Member {
     count: u64,
 }
 
+/// The text of a disk leaves out its owner.
+#[derive(Clone)]
+struct Disk {
+    owner: u64,
+    count: u64,
+}
+
+impl std::fmt::Debug for Disk {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(formatter, "{}", self.count)
+    }
+}
+
 impl Node for Member {
     type Message = u64;
-    type Disk = u64;
+    type Disk = Disk;
 
     const NAME: &str = "story 1.0";
     const LINKS: &str = "tcp";
@@ -22,8 +35,10 @@ impl Node for Member {
     const EXACT_DURATIONS: bool = true;
     const CLOCK: bool = true;
 
-    fn boot(me: u64, n: u64, disk: Option<u64>) -> Self {
-        Self { me, n, count: disk.unwrap_or(0) }
+    fn boot(me: u64, n: u64, disk: Option<Disk>) -> Self {
+        let disk = disk.unwrap_or(Disk { owner: me, count: 0 });
+        assert_eq!(disk.owner, me);
+        Self { me, n, count: disk.count }
     }
 
     fn receive(&mut self, from: u64, count: u64, _: &mut Out<Self>) {
@@ -56,10 +71,10 @@ impl Node for Member {
         say!(out, "now {name} {id} p{member}");
     }
 
-    fn describe(&self, out: &mut Out<Self>) -> u64 {
+    fn describe(&self, out: &mut Out<Self>) -> Disk {
         say!(out, "state {} of {}", self.me, self.n);
-        out.unsynced(self.count + 1);
-        self.count
+        out.unsynced(Disk { owner: self.me, count: self.count + 1 });
+        Disk { owner: self.me, count: self.count }
     }
 
     fn label(count: &u64) -> String {

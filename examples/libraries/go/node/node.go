@@ -30,7 +30,7 @@ type Node[M, D any] interface {
 	// Call makes one of the calls. No other call of a run has this id.
 	Call(name string, member, id int)
 	// Describe follows each event, except in a replay. It says the timers, the round and facts,
-	// changes nothing, and returns the disk with a text that no other disk has.
+	// changes nothing, and returns the disk with a text that no other disk of this node has.
 	Describe() (string, D)
 }
 
@@ -69,7 +69,18 @@ type Out[M, D any] struct {
 	schedule int
 	writer   io.Writer
 	messages map[route]M
-	disks    map[string]D
+	disks    map[diskName]kept[D]
+}
+
+type diskName struct {
+	owner int
+	text  string
+}
+
+// A kept disk has the fingerprint that it had when it was stored.
+type kept[D any] struct {
+	disk        D
+	fingerprint uint64
 }
 
 // IsReplay returns true if the answer is dropped, so that its texts need not be made.
@@ -124,10 +135,30 @@ func (out *Out[M, D]) Send(to int, label string, message M) {
 func (out *Out[M, D]) Unsynced(text string, disk D) { out.store("unsynced", text, disk) }
 
 func (out *Out[M, D]) store(keyword, text string, disk D) {
-	if _, isKnown := out.disks[text]; !isKnown {
-		out.disks[text] = disk
+	name, now := diskName{out.me, strings.TrimSpace(text)}, kept[D]{disk, fingerprint(disk)}
+	if name.text == "" || name.text == "-" {
+		panic(Error(fmt.Sprintf(`the text of a disk cannot be %q: return one such as "empty"`, text)))
 	}
-	out.Say("%s %s", keyword, text)
+
+	if first, isKnown := out.disks[name]; !isKnown {
+		out.disks[name] = now
+	} else if first.fingerprint != now.fingerprint {
+		panic(Error(fmt.Sprintf("the text %q must tell these disks apart: %s and %s", text, Text(out.load(text)), Text(disk))))
+	}
+	out.Say("%s %s", keyword, name.text)
+}
+
+// load returns the disk that the present node has stored under a text.
+func (out *Out[M, D]) load(text string) *D {
+	stored, isKnown := out.disks[diskName{out.me, strings.TrimSpace(text)}]
+	if !isKnown {
+		panic(Error(fmt.Sprintf("p%d has never stored the disk %q", out.me, text)))
+	}
+	if fingerprint(stored.disk) != stored.fingerprint {
+		panic(Error(fmt.Sprintf("the disk %q has changed since Describe returned it: "+
+			"copy its maps, slices and pointers, both in Describe and in Boot", text)))
+	}
+	return &stored.disk
 }
 
 // A Panic is a panic of the library with its place. A node may raise one for another goroutine.
@@ -142,8 +173,10 @@ type Error string
 
 // Serve answers the lines of standard input until it ends.
 func (library Library[M, D]) Serve() {
-	writer := bufio.NewWriter(os.Stdout)
-	os.Stdout = os.Stderr
+	// A logger may have kept the pointer os.Stdout, so the file behind that pointer is replaced.
+	answers := *os.Stdout
+	*os.Stdout = *os.Stderr
+	writer := bufio.NewWriter(&answers)
 	answer, lines := library.server(writer), bufio.NewScanner(os.Stdin)
 	lines.Buffer(nil, 1<<24)
 	for lines.Scan() {
@@ -155,7 +188,7 @@ func (library Library[M, D]) Serve() {
 
 // server returns a function that gives a line to a new group of nodes, and writes the answer.
 func (library Library[M, D]) server(writer io.Writer) func(line string) {
-	out := &Out[M, D]{writer: writer, messages: map[route]M{}, disks: map[string]D{}}
+	out := &Out[M, D]{writer: writer, messages: map[route]M{}, disks: map[diskName]kept[D]{}}
 	nodes := map[int]Node[M, D]{}
 	return func(line string) {
 		line, out.isReplay = strings.CutPrefix(line, "!")
@@ -203,8 +236,8 @@ func (library Library[M, D]) handle(out *Out[M, D], nodes map[int]Node[M, D], li
 	case "boot":
 		var disk *D
 		n, text, _ := strings.Cut(rest, " ")
-		if stored, isKnown := out.disks[text]; isKnown {
-			disk = &stored
+		if text != "-" {
+			disk = out.load(text)
 		}
 		nodes[out.me] = library.Boot(out, out.me, number(n), disk)
 	case "recv":
@@ -221,8 +254,9 @@ func (library Library[M, D]) handle(out *Out[M, D], nodes map[int]Node[M, D], li
 		return
 	}
 	if !out.isReplay {
-		text, disk := nodes[out.me].Describe()
-		out.store("disk", text, disk)
+		if text, disk := nodes[out.me].Describe(); text != "" || library.Restarts {
+			out.store("disk", text, disk)
+		}
 	}
 }
 

@@ -14,8 +14,9 @@ import (
 var compared = []string{"send", "timer", "task", "done", "end", "reach", "members", "now"}
 
 // Play gives the events of a file from `quorate check --trace FILE.lines` to new nodes, and returns
-// how many have happened. The run ends early if the library now acts so that it cannot go on. There
-// is an error if the nodes violate a requirement, or the file cannot be read or has no events.
+// how many have happened. There is an error if the nodes violate a requirement, or the file cannot be
+// read or has no events. If the library now acts so that the run cannot go on after N events, that is
+// an error too, unless the file has the line `ends after N`.
 func (library Library[M, D]) Play(path string) (played int, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -29,7 +30,16 @@ func (library Library[M, D]) Play(path string) (played int, err error) {
 	var saved []string
 	give := library.server(&answer)
 	p := player{answers: map[int][]string{}, surplus: map[string]int{}, values: map[string]claim{}, reads: map[string]int{}}
-	for index, line := range strings.Split(strings.ReplaceAll(string(text), "\r\n", "\n"), "\n") {
+	lines := strings.Split(strings.ReplaceAll(string(text), "\r\n", "\n"), "\n")
+	endEarly := func(index int) error {
+		if slices.Contains(lines, fmt.Sprint("ends after ", played)) {
+			return nil
+		}
+		return fmt.Errorf("%s:%d: the run cannot go on here, so the rest is not tested: "+
+			"if a repair is the reason, add the line `ends after %d` to the file", path, index+1, played)
+	}
+
+	for index, line := range lines {
 		switch keyword, rest := split(line); {
 		case strings.HasPrefix(line, "> !"):
 			if me, is := strings.CutPrefix(rest, "!use "); is {
@@ -39,7 +49,7 @@ func (library Library[M, D]) Play(path string) (played int, err error) {
 		case keyword == ">":
 			event, canHappen := p.asItCanHappen(rest)
 			if !canHappen {
-				return played, nil
+				return played, endEarly(index)
 			}
 			answer.Reset()
 			give(event)
@@ -47,7 +57,7 @@ func (library Library[M, D]) Play(path string) (played int, err error) {
 			played++
 			err = p.judge()
 		case keyword == "." && !p.canGoOn(saved):
-			return played, nil
+			return played, endEarly(index)
 		case keyword == "exact":
 			p.isExact = true
 		case keyword == "traitor":

@@ -3,21 +3,31 @@ package node
 import (
 	"fmt"
 	"hash/fnv"
+	"math"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Text returns a label for data without cycles, such as "Vote Term 2 Granted true". It has the name
-// of a struct's type, and each field that is not zero and whose name is not among the omitted. It
+// of a declared type, and each field that is not zero and whose name is not among the omitted. It
 // follows pointers and sorts maps. Bytes that are no text are shown by their number and a hash.
 func Text(data any, omitted ...string) string {
 	value := reflect.Indirect(reflect.ValueOf(data))
 	if value.Kind() != reflect.Struct {
-		return valueText(value, omitted)
+		return strings.TrimSpace(typeName(value) + " " + valueText(value, omitted))
 	}
 	return strings.TrimSpace(value.Type().Name() + " " + fieldsText(value, omitted))
+}
+
+// typeName returns the name of a value's type, unless that type is built into Go.
+func typeName(value reflect.Value) string {
+	if !value.IsValid() || value.Type().PkgPath() == "" {
+		return ""
+	}
+	return value.Type().Name()
 }
 
 func fieldsText(value reflect.Value, omitted []string) string {
@@ -43,6 +53,8 @@ func valueText(value reflect.Value, omitted []string) string {
 		// Two types may have the same fields.
 		if inner := reflect.Indirect(value.Elem()); inner.Kind() == reflect.Struct {
 			return inner.Type().Name() + valueText(inner, omitted)
+		} else if name := typeName(inner); name != "" {
+			return name + "(" + valueText(inner, omitted) + ")"
 		}
 		return valueText(value.Elem(), omitted)
 	case reflect.Struct:
@@ -77,4 +89,58 @@ func bytesText(bytes string) string {
 	hash := fnv.New64a()
 	hash.Write([]byte(bytes))
 	return fmt.Sprintf("<%d bytes %x>", len(bytes), hash.Sum64())
+}
+
+// fingerprint returns a hash of all the data that a value leads to. An empty slice or map counts as nil.
+func fingerprint(data any) uint64 { return valueHash(reflect.ValueOf(data), 0) }
+
+func valueHash(value reflect.Value, depth int) (hash uint64) {
+	if depth > 10_000 {
+		panic(Error("a disk has a cycle of pointers: return plain data from Describe"))
+	}
+	add := func(part uint64) {
+		hash = (hash + part + 1) * 0x9e3779b97f4a7c15
+		hash ^= hash >> 29
+	}
+
+	switch kind := value.Kind(); {
+	case kind == reflect.Pointer || kind == reflect.Interface:
+		// A time zone is loaded when it is first used.
+		if !value.IsNil() && value.Type() != reflect.TypeOf(time.Local) {
+			add(valueHash(value.Elem(), depth+1))
+		}
+	case kind == reflect.Struct:
+		for i := 0; i < value.NumField(); i++ {
+			add(valueHash(value.Field(i), depth+1))
+		}
+	case kind == reflect.String:
+		for _, part := range []byte(value.String()) {
+			add(uint64(part))
+		}
+	case kind == reflect.Slice && value.Type().Elem().Kind() == reflect.Uint8:
+		for _, part := range value.Bytes() {
+			add(uint64(part))
+		}
+	case kind == reflect.Slice || kind == reflect.Array:
+		for i := 0; i < value.Len(); i++ {
+			add(valueHash(value.Index(i), depth+1))
+		}
+	case kind == reflect.Map:
+		var sum uint64
+		for entry := value.MapRange(); entry.Next(); sum += hash {
+			hash = 0
+			add(valueHash(entry.Key(), depth+1))
+			add(valueHash(entry.Value(), depth+1))
+		}
+		return sum
+	case kind == reflect.Bool && value.Bool():
+		return 1
+	case value.CanInt():
+		return uint64(value.Int())
+	case value.CanUint():
+		return value.Uint()
+	case value.CanFloat():
+		return math.Float64bits(value.Float())
+	}
+	return hash
 }

@@ -6,5 +6,17 @@ import sys
 import quorate_node
 
 _, lines, *sys.argv = sys.argv
-quorate_node.serve = lambda cls: print("played", quorate_node.play(cls, lines))
+
+
+def play(cls):
+    try:
+        return quorate_node.play(cls, lines)
+    except ValueError as error:
+        # The maintainer accepts that a repair ends the run early, and adds the line that the error names.
+        with open(lines, "a", encoding="utf-8") as file:
+            print(str(error).split("`")[1], file=file)
+        return quorate_node.play(cls, lines)
+
+
+quorate_node.serve = lambda cls: print("played", play(cls))
 runpy.run_path(sys.argv[0])
