@@ -19,7 +19,8 @@ expect() {
 }
 
 # give LINE...: prints the answers of p0, without the lines that every answer has.
-give() { printf '%s\n' '!boot 0 2 -' "$@" | "$node" chores | grep -v '^disk \|^\.$' | paste -sd'|'; }
+# The variable `as` may name another node.
+give() { printf '%s\n' '!boot 0 2 -' "$@" | "$node" "${as:-chores}" | grep -v '^disk \|^\.$' | paste -sd'|'; }
 
 # Building. Another release of Go is refused, and so is a build without the overlay.
 diff /dev/null <(gofmt -l . overlay/_runtime/bubble.go)
@@ -34,7 +35,7 @@ expect '*run `go run quorate/overlay build`*' "$node" </dev/null
 
 # Timers. Each is named after its deadline, and one that is stopped is gone.
 hour='timer at/3600000.000'
-expect "timer at/250.000 250|$hour 3600000|now after 00.250|$hour 3599750|now slept 2000-01-01 01:00:00" \
+expect "timer at/250.000 250|$hour 3600000|now after 00.250|$hour 3599750|now slept 2000-01-01 01:00:00|timer at/4200000.000 600000" \
     give 'call sleep 1' 'timer at/250.000' 'timer at/3600000.000'
 
 # Requests. An answer counts once, and neither after the timeout nor after a restart.
@@ -60,10 +61,52 @@ for _ in {1..200}; do crashes+=('!call wait 1' '!boot 0 2 -'); done
 expect 'now goroutines 2' give "${crashes[@]}" '!call wake 2' '!boot 0 2 -' 'call count 3'
 
 # A pool passes no timer from one node to another.
-expect 'now pooled 2000' give '!call pool 1' '!boot 0 2 -' 'call pool 2'
+expect 'now pooled 2000|timer *' give '!call pool 1' '!boot 0 2 -' 'call pool 2'
+
+# A node's own pool keeps its items, whatever other nodes and the garbage collector do.
+expect 'now uses 2' give '!call reuse 1' '!use 1' '!boot 1 2 -' '!use 0' 'call reuse 2'
+
+# Each iteration over a map has its own start, and a replay or a filled cache does not shift it.
+expect '*|now firsts 3|now seeds differ true' give 'call maps 1'
+order="$(give 'call maps 1' 'call order 2')"
+expect "${order##*|}" give '!call maps 1' '!boot 0 2 -' '!call maps 1' 'call order 2'
+
+# No two events, nodes or boots see the same time, and a restart sets no clock back.
+expect 'now time 00:00:00.000000001|*|now time 00:00:00.000000002|*|now time 00:00:01.001001001|*' \
+    give 'call time 1' 'call time 2' '!use 1' '!boot 1 2 -' 'call time 3'
+expect '*|now time 01:00:00.000000001|*' give 'call nap 1' '!boot 0 2 value' 'call time 2'
+expect 'now time 03:00:00.000000001|*' give '!call nap 1' 'timer at/9000000.000' '!boot 0 2 value  (hour 2)' 'call time 2'
+as=chores-clock expect 'now time 00:00:00.000000000|now time 00:00:00.000000001' \
+    give '!clock 0' 'call time 1' '!use 1' '!boot 1 2 -' 'call time 2'
+
+# Time passes for a node that only polls, and for one with a Tick whose Describe names no timer.
+expect 'timer at/1000.000 1000|timer at/2000.000 1000|timer at/4000.000 2000|timer at/8000.000 4000|now expired yes|*' \
+    give 'call poll 1' 'timer at/'{1,2,4}000.000 'call poll 2'
+as=chores-tick expect 'timer tick 1000|now after 00.250|timer tick 1000' give 'call sleep 1' 'timer tick'
+
+# Threads, signals, finalizers and logs have no effect, and a node may wait for its own locks.
+expect '' give 'call thread 1' 'call signal 2' 'call finalize 3' 'call queue 4'
+expect 'done with it*' give 'call log 1'
+[[ "$(give 'call log 1' 2>/dev/null)" != *done* ]]
+expect 'now ask 1, 1, ?ask(1) grant(1)?' give 'call types 1'
+
+# A lock that a crashed node has left is not waited for in silence.
+for calls in hold:hold hold:try read:write write:read slot:slot; do
+    expect 'error * at habits.go:* is shared with another node*' give "!call ${calls%:*} 1" '!boot 0 2 -' "call ${calls#*:} 2"
+done
+
+# Each node gets its own disk back. A disk that its text does not name is refused.
+as=keeper expect 'now owner 1' give 'call keep 1' '!use 1' 'boot 1 2 -' 'boot 1 2 first'
+as=keeper expect 'error the disk "first" has changed since Describe*' give 'call keep 1' 'call alias 2' 'boot 0 2 first'
+as=keeper expect 'error the text "first" must tell these disks apart*' give 'call keep 1' 'call omit 2'
+as=keeper expect 'error the text of a disk cannot be ""*' give 'call empty 1'
 
 # What a bubble cannot do is named with its line.
 expect 'panic at main.go:*: in another goroutine' give 'call panic 1'
+expect 'panic at habits.go:*: fatal error: sync: unlock of unlocked mutex' give 'call unlock 1'
+expect 'panic at habits.go:*: it calls os.Exit*' give 'call exit 1'
+expect 'error encoding/gob numbers its types*' give 'call gob 1'
+as=chores-tcp expect 'error with Links "tcp" no connection could overtake another*' give 'call gob 1'
 expect 'error * still busy after 100000 switches, one of them at main.go:*' give 'call spin 1'
 expect 'error * real socket or pipe at main.go:*' give 'call socket 1'
 expect 'error * at main.go:* is shared with another node*' give '!call wait 1' '!use 1' '!boot 1 2 -' 'call wake 2'
@@ -80,11 +123,18 @@ for variant in {select,goroutine}-{first,second}; do
     expect "*p0 says winner = $winner*" "$quorate" replay "$scratch/run.jsonl" --node "$node ${variant%-*}-none"
 done
 
+# The search also switches between two locked sections.
+expect 'violated: agreement*' "$quorate" check --node "$node sections"
+expect 'no-violation*' "$quorate" check --node "$node sections-unswitched" --guided 1
+
 # check_repair REQUIREMENT BUGGY REPAIRED: the bug is found, and its saved run passes after the repair.
 check_repair() {
     expect "violated: $1*" "$quorate" check --node "$node $2" --trace "$scratch/run.lines"
     expect "*violated: $1*" "$node" "$2" "$scratch/run.lines"
+    "$node" "$3" "$scratch/run.lines" | sed -n 's/.*add the line `\(.*\)` to the file/\1/p' >"$scratch/end" || true
+    cat "$scratch/end" >>"$scratch/run.lines"
     expect 'played *' "$node" "$3" "$scratch/run.lines"
+    expect "*violated: $1*" "$node" "$2" "$scratch/run.lines"
     expect "no-violation*$1*" "$quorate" check --node "$node $3" --guided 3
 }
 check_repair agreement counter counter-locked

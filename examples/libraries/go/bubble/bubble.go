@@ -31,9 +31,14 @@ const (
 	switchesMax = 100_000
 	// ticksMax bounds the ticks for which one timer lets a silent node wait.
 	ticksMax = 20
+	// stagger is the time between the first boots of two nodes. It changes each unit of a time, so
+	// that a seed or an id from the clock differs between nodes.
+	stagger = time.Second + time.Millisecond + time.Microsecond
+	// idleMin and idleMax bound the time that passes at once at a node that waits for no timer.
+	idleMin, idleMax = time.Second, 10 * time.Minute
 )
 
-// origin is the time at which the clock of a node starts.
+// origin is the time at which the clock of p0 starts.
 var origin = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // A Node is one member of a group, with messages of type M and a disk of type D. Each method runs
@@ -46,7 +51,7 @@ type Node[M, D any] interface {
 	// Call makes one of the calls, and may block. No other call of a run has this id.
 	Call(name string, member, id int)
 	// Describe follows each event, except in a replay. It says the round and facts, changes nothing,
-	// does not block, and returns the disk with a text that no other disk has.
+	// does not block, and returns the disk with a text that no other disk of this node has.
 	Describe() (string, D)
 }
 
@@ -58,14 +63,18 @@ type Library[M, D any] struct {
 	Restarts, Joins bool
 
 	// Clock and Tick say how time passes. With neither, the kit names each timer of the library, and
-	// a node's clock moves only when one fires.
+	// a node's clock moves when one fires, or in growing steps if the node waits for none.
 	//
 	// With Clock, each event sets the clock of its node, as a lock or a lease needs.
 	Clock bool
-	// With a Tick, Describe names a timer, as in "timer election 1000". That timer lets the node's
-	// time pass, a tick at a time, until the node sends something. This suits a library that must be
-	// safe at any speed, such as Raft, because the search then spends no steps on idle timers.
+	// With a Tick, a node has one timer, which Describe may name: host.Say("timer election 1000"). It
+	// lets the node's time pass, a tick at a time, until the node sends something. This suits a library
+	// that must be safe at any speed, such as Raft, because the search spends no steps on idle timers.
 	Tick time.Duration
+
+	// NoSwitchAtLocks lets each goroutine run until it blocks. Otherwise half of the schedules also
+	// switch before a lock, which a run cannot repeat if the lock guards a cache of the whole process.
+	NoSwitchAtLocks bool
 
 	// Label returns the text of a message. Its first word is its kind, and no other message has that
 	// text. The default is node.Text.
@@ -111,9 +120,6 @@ func (library Library[M, D]) with(use func(node.Library[packet[M], storage[D]]))
 	if library.Label == nil {
 		library.Label = func(message M) string { return node.Text(message) }
 	}
-	if library.LabelBytes == nil {
-		library.LabelBytes = func(data []byte) string { return "Bytes " + node.Text(data) }
-	}
 
 	// Bubbles need one thread, and the timers of Go 1.23 and later, whatever go.mod says.
 	inUse.Lock()
@@ -146,7 +152,11 @@ func (library Library[M, D]) with(use func(node.Library[packet[M], storage[D]]))
 
 // A scheduler runs the goroutines of one bubble. The overlay's file for the runtime describes it.
 type scheduler interface {
-	Seed(order, random uint64)
+	Seed(order, random uint64, switchesAtLocks bool)
+	Aside(f func())
+	SetLead(lead int64)
+	WatchesClock() bool
+	HasNumberedType() bool
 	SetNow(now int64)
 	Deadlines(deadlines []int64) []int64
 	Run(f func(), switchesMax int) (failure string, panicValue any, stack []uintptr)
@@ -171,7 +181,9 @@ func newScheduler() (scheduler, error) {
 // stream from before a crash apart from the new ones.
 type storage[D any] struct {
 	restarts int
-	disk     D
+	// The first full hour that the node's clock has not reached, counted from its first boot.
+	hour int
+	disk D
 }
 
 // A Host is all that lies outside one node: its network, its disk, and the answer to the present
@@ -188,8 +200,11 @@ type Host[M, D any] struct {
 	restarts  int
 	// The events since the boot, and the packets that were sent in them.
 	events, sent int
-	now          time.Time
-	deadlines    []int64
+	// What the clock showed at the boot, unless the library has a Clock, and what it shows now.
+	start, now time.Time
+	deadlines  []int64
+	// Whether the adapter has named a timer in the present answer.
+	hasNamedTimer bool
 
 	// The number of requests and streams that were begun towards each node.
 	serials  map[int]int
@@ -202,20 +217,33 @@ type Host[M, D any] struct {
 func newHost[M, D any](library *Library[M, D], out *node.Out[packet[M], storage[D]], me, n int) *Host[M, D] {
 	scheduler, _ := newScheduler()
 	return &Host[M, D]{
-		Me: me, N: n, library: library, out: out, scheduler: scheduler, schedule: out.Schedule(), now: origin,
+		Me: me, N: n, library: library, out: out, scheduler: scheduler, schedule: out.Schedule(), start: origin, now: origin,
 		serials: map[int]int{}, requests: map[exchange]chan M{}, tasks: map[string][]chan struct{}{},
 	}
 }
 
 // Say adds a line to the answer, as in host.Say("agree log/%d %s", index, command).
-func (h *Host[M, D]) Say(format string, parts ...any) { h.out.Say(format, parts...) }
+func (h *Host[M, D]) Say(format string, parts ...any) {
+	h.unlessReplay(func() {
+		lines := fmt.Sprintf(format, parts...)
+		h.hasNamedTimer = h.hasNamedTimer || strings.HasPrefix(lines, "timer ") || strings.Contains(lines, "\ntimer ")
+		h.out.Say("%s", lines)
+	})
+}
+
+// unlessReplay does work that a replay skips, and that must therefore not change the run.
+func (h *Host[M, D]) unlessReplay(work func()) {
+	if !h.out.IsReplay() {
+		h.scheduler.Aside(work)
+	}
+}
 
 // Holds says that the node holds a key, for as long as Describe says so. It needs Library.Clock.
-func (h *Host[M, D]) Holds(key string) { h.out.Holds(key) }
+func (h *Host[M, D]) Holds(key string) { h.unlessReplay(func() { h.out.Holds(key) }) }
 
 // HoldsUntil says the same, but the hold also ends when time.Now reaches a time.
 func (h *Host[M, D]) HoldsUntil(key string, until time.Time) {
-	h.out.HoldsUntil(key, sinceOrigin(until))
+	h.unlessReplay(func() { h.out.HoldsUntil(key, sinceOrigin(until)) })
 }
 
 // Unsynced says what else the disk may hold after a crash. Call it in Describe.
@@ -233,16 +261,30 @@ func (h *Host[M, D]) storage(text string, disk D) (string, storage[D]) {
 	if h.restarts > 0 {
 		text = fmt.Sprintf("%s (restart %d)", text, h.restarts)
 	}
-	return text, storage[D]{h.restarts, disk}
+
+	// The clock is no part of the library's disk, so the text changes only once in an hour.
+	hour := h.restarts + 1
+	if reached := int(h.now.Sub(h.firstStart()) / time.Hour); !h.library.Clock && reached >= hour && text != "" {
+		hour = reached + 1
+		text = fmt.Sprintf("%s (hour %d)", text, reached)
+	}
+	return text, storage[D]{h.restarts, hour, disk}
 }
+
+func (h *Host[M, D]) firstStart() time.Time { return origin.Add(time.Duration(h.Me) * stagger) }
 
 // sinceOrigin turns a time in a bubble into one of package node, whose clocks start in 1970.
 func sinceOrigin(at time.Time) time.Time { return time.Unix(0, 0).Add(at.Sub(origin)) }
 
 func (h *Host[M, D]) boot(stored *storage[D]) events[M, D] {
 	var disk *D
+	hour := 0
 	if stored != nil {
-		h.restarts, disk = stored.restarts+1, &stored.disk
+		h.restarts, hour, disk = stored.restarts+1, stored.hour, &stored.disk
+	}
+	if !h.library.Clock {
+		h.start = h.firstStart().Add(time.Duration(hour) * time.Hour)
+		h.setNow(h.start)
 	}
 
 	h.step(func() { h.run(func() { h.node = h.library.Boot(h, disk) }) })
@@ -254,14 +296,20 @@ func (h *Host[M, D]) boot(stored *storage[D]) events[M, D] {
 
 // step does the work of one event.
 func (h *Host[M, D]) step(work func()) {
+	// Real clocks do not show the same nanosecond twice. With a Clock, the difference must stay below
+	// the microsecond that the search knows, so it only tells nodes and boots apart.
 	if h.library.Clock {
 		h.setNow(origin.Add(h.out.Now().Sub(time.Unix(0, 0))))
+		h.scheduler.SetLead(int64(min(h.restarts, 14)*64 + h.Me%64))
+	} else {
+		h.scheduler.SetLead(int64(h.events))
 	}
+	h.hasNamedTimer = false
 
 	// Each event has its own seeds, so it does not matter what Describe has drawn since the last.
 	h.events++
 	seed := uint64(h.events)<<32 | uint64(h.restarts)<<16 | uint64(h.Me)<<8 | uint64(h.schedule)
-	h.scheduler.Seed(seed, seed)
+	h.scheduler.Seed(seed, seed, h.schedule%2 == 1 && !h.library.NoSwitchAtLocks)
 
 	work()
 	h.flushStreams()
@@ -291,8 +339,8 @@ func (h *Host[M, D]) run(f func()) {
 		panic(node.Error(fmt.Sprintf("a goroutine waits for a real socket or pipe at %s: "+
 			"give the library a transport that uses its Host", place(stack))))
 	case "shared":
-		panic(node.Error(fmt.Sprintf("a channel or a lock at %s is shared with another node, or with a goroutine "+
-			"outside all nodes: create it in Boot", place(stack))))
+		panic(node.Error(fmt.Sprintf("a channel or a lock at %s is shared with another node, with one that "+
+			"has crashed, or with a goroutine outside all nodes: create it in Boot", place(stack))))
 	}
 }
 
@@ -365,7 +413,7 @@ func (h events[M, D]) Timer(name string) {
 			if err != nil {
 				panic(node.Error(fmt.Sprintf("Describe names the timer %s, which needs a Tick in the Library", name)))
 			}
-			h.passUntil(origin.Add(time.Duration(microseconds) * time.Microsecond))
+			h.passUntil(h.start.Add(time.Duration(microseconds) * time.Microsecond))
 			return
 		}
 
@@ -380,7 +428,10 @@ func (h events[M, D]) Describe() (string, storage[D]) {
 	var text string
 	var disk D
 	hasReturned := false
-	h.run(func() { text, disk = h.node.Describe(); hasReturned = true })
+	h.run(func() {
+		h.scheduler.Aside(func() { text, disk = h.node.Describe() })
+		hasReturned = true
+	})
 	if !hasReturned {
 		panic(node.Error("Describe is blocked: it must not wait for the library, nor take a lock that a blocked goroutine holds"))
 	}
@@ -390,21 +441,27 @@ func (h events[M, D]) Describe() (string, storage[D]) {
 	}
 	if h.library.Tick == 0 {
 		h.sayTimers()
+	} else if !h.hasNamedTimer && (len(h.timers()) > 0 || h.scheduler.WatchesClock()) {
+		h.Say("timer tick %d", max(1, h.library.Tick.Milliseconds()))
 	}
 	return h.storage(text, disk)
 }
 
-// sayTimers names each timer after its deadline on the node's clock, in milliseconds.
+// sayTimers names each timer after its deadline, in milliseconds since the start of the clock.
 func (h *Host[M, D]) sayTimers() {
-	previous := int64(-1)
-	for _, deadline := range h.timers() {
-		due := time.Unix(0, deadline)
-		// The line protocol cannot hold a duration of some weeks, and no run lasts that long.
-		if due.Sub(h.now) > 24*24*time.Hour {
-			break
-		}
+	// The line protocol cannot hold a duration of some weeks, and no run lasts that long.
+	horizon := h.now.Add(24 * 24 * time.Hour).UnixNano()
+	deadlines := slices.DeleteFunc(h.timers(), func(deadline int64) bool { return deadline > horizon })
 
-		microseconds := (due.Sub(origin) + time.Microsecond - 1).Microseconds()
+	// Time must also pass for a library that only polls a timer, or compares time.Now with a deadline.
+	if len(deadlines) == 0 && !h.library.Clock && h.scheduler.WatchesClock() {
+		deadlines = append(deadlines, h.now.Add(min(max(h.now.Sub(h.start), idleMin), idleMax)).UnixNano())
+	}
+
+	previous := int64(-1)
+	for _, deadline := range deadlines {
+		due := time.Unix(0, deadline)
+		microseconds := (due.Sub(h.start) + time.Microsecond - 1).Microseconds()
 		if microseconds == previous {
 			continue
 		}

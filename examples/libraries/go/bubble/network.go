@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"quorate/node"
 )
 
 // A packet is what travels between two nodes.
@@ -52,21 +54,25 @@ func (h *Host[M, D]) Request(to int, message M, timeout time.Duration) (M, error
 	defer delete(h.requests, exchange)
 	h.send(to, packet[M]{kind: request, exchange: exchange, message: message})
 
+	// This timer is never polled, so it is no sign that the library watches the clock.
+	var expired <-chan time.Time
+	h.scheduler.Aside(func() { expired = time.After(timeout) })
+
 	select {
 	case answer := <-answers:
 		return answer, nil
-	case <-time.After(timeout):
+	case <-expired:
 		var none M
 		return none, os.ErrDeadlineExceeded
 	}
 }
 
 func (h *Host[M, D]) send(to int, packet packet[M]) {
-	if h.sent++; h.out.IsReplay() {
-		return
-	}
+	h.sent++
+	h.unlessReplay(func() { h.out.Send(to, h.label(packet), packet) })
+}
 
-	var label string
+func (h *Host[M, D]) label(packet packet[M]) (label string) {
 	switch packet.kind {
 	case plain:
 		label = h.library.Label(packet.message)
@@ -75,11 +81,22 @@ func (h *Host[M, D]) send(to int, packet packet[M]) {
 	case answer:
 		label = h.library.Label(packet.message) + " re " + packet.exchange.String()
 	case fromDialler:
-		label = packet.segment.label(h.library.LabelBytes) + " stream " + packet.exchange.String()
+		label = packet.segment.label(h.labelBytes) + " stream " + packet.exchange.String()
 	case fromAcceptor:
-		label = packet.segment.label(h.library.LabelBytes) + " re stream " + packet.exchange.String()
+		label = packet.segment.label(h.labelBytes) + " re stream " + packet.exchange.String()
 	}
-	h.out.Send(to, label, packet)
+	return label
+}
+
+func (h *Host[M, D]) labelBytes(data []byte) string {
+	if h.library.LabelBytes != nil {
+		return h.library.LabelBytes(data)
+	}
+	if h.scheduler.HasNumberedType() {
+		panic(node.Error("encoding/gob numbers its types as it meets them, so the bytes of a stream depend on earlier runs: " +
+			"in a func init, encode one value of each type that is sent (for net/rpc, also rpc.Request, rpc.Response and struct{})"))
+	}
+	return "Bytes " + node.Text(data)
 }
 
 // receive runs in a goroutine of its own.

@@ -6,7 +6,10 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"strings"
 	"time"
+
+	"quorate/node"
 )
 
 // Address returns the address of a node, for a library that wants one: 10.0.0.1:7000 for p0.
@@ -30,7 +33,13 @@ func NodeAt(address string) (int, error) {
 // Dial opens a stream to a node, and returns at once. All that one step writes to the stream
 // travels as one message, and the bytes arrive in order. If a message is lost, or the other node
 // crashes, the stream stays silent until a deadline passes, as a broken connection does.
+//
+// The library's Links must reorder messages, because one connection may overtake another.
 func (h *Host[M, D]) Dial(to int) net.Conn {
+	if links := h.library.Links; links == "tcp" || strings.Contains(links, "fifo") {
+		panic(node.Error(fmt.Sprintf(`with Links %q no connection could overtake another, as real ones do: `+
+			`Dial needs "lossy no-duplicates" or "reliable", and each stream still keeps its bytes in order`, links)))
+	}
 	return h.openStream(streamKey{to, h.newExchange(to), fromDialler})
 }
 

@@ -6,6 +6,7 @@ import (
 	secure "crypto/rand"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand"
 	"os"
 	"runtime"
@@ -175,6 +176,7 @@ func chores(h *host, m *member) {
 			}
 		},
 	}
+	maps.Copy(calls, habits(h, m))
 	m.call = func(name string, _ int) { calls[name]() }
 	m.receive = func(int, string) string { return "pong" }
 }
@@ -215,8 +217,14 @@ func chaos() string {
 func main() {
 	rand.Seed(time.Now().UnixNano())
 	name, variant, _ := strings.Cut(os.Args[1], "-")
+	if name == "keeper" {
+		keepers.Serve()
+		return
+	}
+
 	library := bubble.Library[string, string]{
-		Name: name, Links: "lossy", Restarts: name == "counter", Clock: name == "lease",
+		Name: name, Links: "lossy", Restarts: name == "counter", Clock: name == "lease" || variant == "clock",
+		NoSwitchAtLocks: variant == "unswitched",
 		Boot: func(h *host, disk *string) bubble.Node[string, string] {
 			m := new(member)
 			if disk != nil {
@@ -225,6 +233,8 @@ func main() {
 			switch name {
 			case "select", "goroutine":
 				race(h, name, variant)
+			case "sections":
+				m.call = func(_ string, id int) { sections(h, id) }
 			case "counter":
 				counter(h, m, variant == "locked")
 			case "echo":
@@ -242,6 +252,10 @@ func main() {
 	}
 	if name == "counter" {
 		library.Links = "lossy no-duplicates"
+	} else if variant == "tcp" {
+		library.Links = "tcp"
+	} else if variant == "tick" {
+		library.Tick = time.Second
 	}
 
 	if len(os.Args) == 2 {

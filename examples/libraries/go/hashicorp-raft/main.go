@@ -130,7 +130,7 @@ func (m *member) Describe() (string, disk) {
 	text := fmt.Sprintf("term %d vote %s@%d", d.term, d.vote, d.voteTerm)
 	if metas, _ := m.snapshots.List(); len(metas) > 0 {
 		meta, contents, _ := m.snapshots.Open(metas[0].ID)
-		d.snapshot = *meta
+		d.snapshot, d.snapshot.ID = *meta, ""
 		d.state, _ = io.ReadAll(contents)
 		text += fmt.Sprintf(" snapshot %d@%d of%s@%d [%s]", meta.Index, meta.Term, voters(meta.Configuration), meta.ConfigurationIndex, d.state)
 	}

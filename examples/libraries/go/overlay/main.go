@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -42,6 +43,38 @@ var edits = []edit{
 	{"runtime/sema.go", "\t\tlockWithRank(&root.lock, lockRankRoot)\n\t\t// Add ourselves", "bubbleAcquires(gp, addr, reason); $0"},
 	{"runtime/panic.go", "\tpreprintpanics(&p)", "bubblePanics(e); $0"},
 
+	// What would end the process ends only the node, as a panic does.
+	{"runtime/panic.go", "func sync_fatal(s string) {", `$0 bubbleDies("fatal error: " + s);`},
+	{"runtime/panic.go", "func internal_sync_fatal(s string) {", `$0 bubbleDies("fatal error: " + s);`},
+	{"runtime/proc.go", "func os_beforeExit(exitCode int) {", `$0 bubbleDies("it calls os.Exit, as log.Fatal does");`},
+
+	// A node has no thread of its own, gets no signal, and its finalizers never run.
+	{"runtime/proc.go", "func LockOSThread() {", "$0 if bubbleIsInside() { return };"},
+	{"os/signal/signal.go", "func Notify(c chan<- os.Signal, sig ...os.Signal) {", "$0 if bubbleIsInside() { return };"},
+	{"os/signal/signal.go", "func cancel(sigs []os.Signal, action func(int)) {", "$0 if bubbleIsInside() { return };"},
+	{"runtime/mfinal.go", "func SetFinalizer(obj any, finalizer any) {", "$0 if bubbleIsCalledByLibrary(2) { return };"},
+	{"runtime/mcleanup.go", "cleanup func(S), arg S) Cleanup {", "$0 if bubbleIsCalledByLibrary(2) { return Cleanup{} };"},
+
+	// A bubble knows its locks, and may switch before one.
+	{"sync/mutex.go", "\tm.mu.Lock()", "bubbleMaySwitch(m); bubbleLocks(m); $0"},
+	{"sync/mutex.go", "return m.mu.TryLock()", "return bubbleTried(m, m.mu.TryLock())"},
+	{"sync/mutex.go", "\tm.mu.Unlock()", "bubbleUnlocks(m); $0"},
+	{"sync/rwmutex.go", "func (rw *RWMutex) RLock() {", "$0 bubbleMaySwitch(rw); bubbleLocks(rw);"},
+	{"sync/rwmutex.go", "func (rw *RWMutex) Lock() {", "$0 bubbleMaySwitch(rw);"},
+	{"sync/rwmutex.go", "if rw.readerCount.CompareAndSwap(c, c+1) {", "$0 bubbleTried(rw, true);"},
+	{"sync/rwmutex.go", "func (rw *RWMutex) RUnlock() {", "$0 bubbleUnlocks(rw);"},
+
+	// Each node has its own part of a pool. What is done once in a process must not change a run.
+	{"sync/pool.go", "\tl, _ := p.pin()", "if bubblePuts(p, x) { return }; $0"},
+	{"sync/pool.go", "func (p *Pool) Get() any {", "$0 if x, is := bubbleGets(p); is { if x == nil && p.New != nil { x = p.New() }; return x };"},
+	{"sync/once.go", "func (o *Once) doSlow(f func()) {", "$0 defer bubbleComesBack(bubbleStepsAside());"},
+	{"encoding/gob/type.go", "func setTypeId(typ gobType) {", "$0 if typ.id() == 0 { bubbleNumbersType() };"},
+
+	// The kit must know whether time matters to a node that waits for no timer.
+	{"runtime/time.go", "sec = bubble.now / (1000 * 1000 * 1000)", "now := bubbleReadsClock(); sec = now / 1e9"},
+	{"runtime/time.go", "nsec = int32(bubble.now % (1000 * 1000 * 1000))", "nsec = int32(now % 1e9)"},
+	{"runtime/time.go", "t.isChan = true", "$0; bubbleWatchesClock()"},
+
 	// A mutex is handed over differently after a long wait, so it must read the bubble's clock.
 	{"runtime/sema.go", "func internal_sync_nanotime() int64 {", "$0 if b := nodeBubbleOf(getg()); b != nil { return b.now };"},
 
@@ -52,20 +85,26 @@ var edits = []edit{
 	// It also decides the order of maps, which must hash alike in each process.
 	{"runtime/rand.go", "func rand() uint64 {", "$0 if b := getg().bubble; b != nil && b.node != nil { return b.node.mapSeed };"},
 	{"runtime/rand.go", "globalRand.state.Init(*seed)\n\tclear(seed[:])", "clear(seed[:]); $0"},
+	{"internal/runtime/maps/table.go", "it.entryOffset = rand()", "it.entryOffset = bubbleMapStart(typ.Key.Hash, m.used)"},
+	{"internal/runtime/maps/table.go", "it.dirOffset = rand()", "it.dirOffset = it.entryOffset >> 32"},
 
 	// Random numbers come from the bubble, even if the library has called rand.Seed.
 	{"math/rand/rand.go", "runtime_rand runtime.rand", "runtime_rand runtime.bubbleRand"},
 	{"math/rand/rand.go", "func globalRand() *Rand {", "$0 if _, is := bubbleRandom(); is { return New(&runtimeSource{}) };"},
 	{"math/rand/v2/rand.go", "runtime_rand runtime.rand", "runtime_rand runtime.bubbleRand"},
+	{"hash/maphash/maphash_runtime.go", "runtime_rand runtime.rand", "runtime_rand runtime.bubbleRand"},
 	{"os/tempfile.go", "runtime_rand runtime.rand", "runtime_rand runtime.bubbleRand"},
 	{"crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "$0 if _, is := bubbleRandom(); is { for i := range b { n, _ := bubbleRandom(); b[i] = byte(n) }; return };"},
 }
 
-// randomDeclaration is added to each file outside the runtime that calls bubbleRandom.
-const randomDeclaration = `
-//go:linkname bubbleRandom runtime.bubbleRandom
-func bubbleRandom() (uint64, bool)
-`
+// declarations returns a file that lets a package call the hooks that the runtime marks for it.
+func declarations(packageClause string) string {
+	text := packageClause + "\nimport _ \"unsafe\"\n"
+	for _, hook := range regexp.MustCompile(`//go:linkname (\w+)\n(func .*?) {`).FindAllStringSubmatch(bubbleSource, -1) {
+		text += fmt.Sprintf("//go:linkname %s runtime.%[1]s\n%s\n", hook[1], hook[2])
+	}
+	return text
+}
 
 func main() {
 	err := run(os.Args[1:])
@@ -142,8 +181,9 @@ func changedFiles(version, sources string) (map[string]string, error) {
 			return nil, fmt.Errorf("%s is not as in the releases %s, since it has %q %d times and not once: take an unchanged Go", path, supported, edit.old, count)
 		}
 		files[path] = strings.Replace(files[path], edit.old, strings.ReplaceAll(edit.new, "$0", edit.old), 1)
-		if strings.Contains(edit.new, "bubbleRandom") {
-			files[path] += randomDeclaration
+		if !strings.HasPrefix(edit.file, "runtime/") {
+			packageClause := regexp.MustCompile(`(?m)^package \w+`).FindString(files[path])
+			files[filepath.Join(filepath.Dir(path), "quorate_bubble.go")] = declarations(packageClause)
 		}
 	}
 	return files, nil

@@ -12,6 +12,7 @@ package runtime
 
 import (
 	"internal/runtime/sys"
+	"internal/stringslite"
 	"unsafe"
 )
 
@@ -30,9 +31,28 @@ type nodeBubble struct {
 	// The states of two generators: one for the order of goroutines, select and timers, and one
 	// for the random numbers that the library asks for.
 	order, random uint64
-	// What the runtime takes as the seed of each map, and as the start of each iteration. It is no
-	// sequence, because then a cache that is filled once in the process would shift it.
+	// What the runtime takes as the seed of each map. It is no sequence, because then a cache that is
+	// filled once in the process would shift it.
 	mapSeed uint64
+	// The iterations over maps in the present event. For the same reason, they are counted apart by
+	// the type of the keys and the size.
+	iterations [256]uint32
+
+	// The goroutine, if any, whose work must not change the run because a replay may skip it, and the
+	// number of its iterations over maps.
+	aside           guintptr
+	iterationsAside uint32
+
+	// By how many nanoseconds time.Now is ahead of the timers.
+	lead int64
+	// Whether the library has read the clock, or has made a timer that it can poll.
+	watchesClock bool
+
+	// One entry for each goroutine that holds a lock or waits for it.
+	locks           []unsafe.Pointer
+	switchesAtLocks bool
+	// The bubble's own items of each sync.Pool, which may have its timers and channels.
+	pools map[bubblePool][]any
 
 	// Why the bubble has stopped for good, and the goroutine that shows it.
 	failure string
@@ -45,13 +65,32 @@ type nodeBubble struct {
 	semaphores []bubbleSemaphore
 }
 
-// lastBubble is the id of the bubble that has run last.
-var lastBubble uint64
+type bubblePool struct {
+	pool    unsafe.Pointer
+	isAside bool
+}
 
 type bubbleSemaphore struct {
 	waiter  guintptr
 	address *uint32
+	reason  waitReason
 }
+
+// lock returns the address of the sync.Mutex or sync.RWMutex that has the semaphore, or else 0.
+func (s bubbleSemaphore) lock() uintptr {
+	switch address := uintptr(unsafe.Pointer(s.address)); s.reason {
+	case waitReasonSyncMutexLock:
+		return address - 4
+	case waitReasonSyncRWMutexLock:
+		return address - 8
+	case waitReasonSyncRWMutexRLock:
+		return address - 12
+	}
+	return 0
+}
+
+// bubbleHasNumberedType says whether encoding/gob has given a type its number within a bubble.
+var bubbleHasNumberedType bool
 
 // NewNodeBubble returns a bubble without goroutines. It is a method, so that package bubble can ask
 // whether it exists, and still compiles without the overlay.
@@ -63,18 +102,39 @@ func (Frame) NewNodeBubble() any {
 	// Most goroutines live for one step, and growing their stacks would take a sixth of the time.
 	debug.adaptivestackstart, startingStackSize = 0, 16<<10
 
+	if _, file, _, _ := Caller(0); bubbleSources == "" {
+		bubbleSources = stringslite.TrimSuffix(file, "runtime/quorate_bubble.go")
+	}
+
 	b := new(nodeBubble)
 	b.id, b.now, b.node = bubbleGen.Add(1), bubbleOrigin, b
 	// A bubble that counts as active never wakes the goroutines of testing/synctest.
 	b.active = 1
+	b.pools = map[bubblePool][]any{}
 	return b
 }
 
-// Seed sets the generators.
-func (b *nodeBubble) Seed(order, random uint64) {
+// Seed sets the generators, and whether a goroutine may lose its turn before it takes a lock.
+func (b *nodeBubble) Seed(order, random uint64, switchesAtLocks bool) {
 	b.order, b.random = bubbleMix(order), bubbleMix(^random)
-	b.mapSeed = bubbleDraw(&b.order)
+	b.mapSeed, b.switchesAtLocks, b.aside = bubbleDraw(&b.order), switchesAtLocks, 0
+	clear(b.iterations[:])
 }
+
+// Aside calls f so that it changes neither the order of the run nor the pools of the library.
+func (b *nodeBubble) Aside(f func()) {
+	defer bubbleComesBack(bubbleStepsAside())
+	f()
+}
+
+// SetLead sets by how many nanoseconds time.Now is ahead of the timers.
+func (b *nodeBubble) SetLead(lead int64) { b.lead = lead }
+
+// WatchesClock returns true if the library has read the clock, or has made a timer with a channel.
+func (b *nodeBubble) WatchesClock() bool { return b.watchesClock }
+
+// HasNumberedType returns true if encoding/gob has met a new type in any bubble.
+func (b *nodeBubble) HasNumberedType() bool { return bubbleHasNumberedType }
 
 // SetNow sets the clock, in nanoseconds since 1970. It fires no timer.
 func (b *nodeBubble) SetNow(now int64) { b.now = now }
@@ -99,14 +159,6 @@ func (b *nodeBubble) Run(f func(), switchesMax int) (failure string, panicValue 
 		b.switchesLeft = switchesMax
 
 		systemstack(func() {
-			// A sync.Pool must not pass a timer or a channel from one bubble to another. Its items
-			// survive one cleaning.
-			if lastBubble != b.id && poolcleanup != nil {
-				poolcleanup()
-				poolcleanup()
-			}
-			lastBubble = b.id
-
 			if f == nil {
 				// A timer's function must not take the caller for the goroutine that runs it.
 				gp.m.curg = nil
@@ -122,6 +174,7 @@ func (b *nodeBubble) Run(f func(), switchesMax int) (failure string, panicValue 
 			gopark(bubbleBegin, unsafe.Pointer(b), waitReasonSynctestWait, traceBlockSynctest, 0)
 		}
 		b.caller = 0
+		b.checkLocks()
 	}
 
 	if b.failure == "" || b.panicStack != nil {
@@ -132,6 +185,31 @@ func (b *nodeBubble) Run(f func(), switchesMax int) (failure string, panicValue 
 	stack = make([]uintptr, 64)
 	systemstack(func() { stack = stack[:gcallers(b.culprit.ptr(), 0, stack)] })
 	return b.failure, nil, stack
+}
+
+// checkLocks fails if a goroutine waits for a lock that none of this bubble holds. The holder is then
+// another node, which may have crashed long ago.
+func (b *nodeBubble) checkLocks() {
+	for _, semaphore := range b.semaphores {
+		lock, holders := semaphore.lock(), 0
+		if lock == 0 || readgstatus(semaphore.waiter.ptr())&^_Gscan != _Gwaiting {
+			continue
+		}
+
+		for _, other := range b.locks {
+			if uintptr(other) == lock {
+				holders++
+			}
+		}
+		for _, other := range b.semaphores {
+			if other.lock() == lock {
+				holders--
+			}
+		}
+		if holders <= 0 {
+			b.fail("shared", semaphore.waiter.ptr())
+		}
+	}
 }
 
 func bubbleBegin(_ *g, b unsafe.Pointer) bool {
@@ -190,7 +268,7 @@ func (b *nodeBubble) Destroy() {
 		mp := getg().m
 		caller := mp.curg
 		forEachGRace(func(gp *g) {
-			// A goroutine that has locked its thread could end only with that thread, and stays.
+			// A goroutine that the runtime has locked to its thread could end only with it, and stays.
 			if gp.bubble != &b.synctestBubble || gp.lockedm != 0 {
 				return
 			}
@@ -257,6 +335,11 @@ func bubbleParked(gp *g) {
 		b.fail("socket", gp)
 		b.next()
 	} else if bubbleBlocks(gp.waitreason) {
+		// A global channel with a buffer is a lock or a queue, and keeps what a crashed node has left.
+		isOnGlobal := gp.waitreason == waitReasonChanSend || gp.waitreason == waitReasonChanReceive
+		if isOnGlobal && gp.waiting != nil && bubbleChannel(gp.waiting).dataqsiz > 0 {
+			b.fail("shared", gp)
+		}
 		b.next()
 	}
 }
@@ -308,7 +391,7 @@ func bubbleYields(gp *g) {
 func bubbleAcquires(gp *g, address *uint32, reason waitReason) {
 	if b := nodeBubbleOf(gp); b != nil && bubbleBlocks(reason) {
 		b.forgetSemaphore(gp)
-		b.semaphores = append(b.semaphores, bubbleSemaphore{gp.guintptr(), address})
+		b.semaphores = append(b.semaphores, bubbleSemaphore{gp.guintptr(), address, reason})
 	}
 }
 
@@ -325,13 +408,192 @@ func (b *nodeBubble) forgetSemaphore(gp *g) {
 
 // bubblePanics is called for a panic that would end the program, and does not return in a bubble.
 func bubblePanics(value any) {
-	if b := nodeBubbleOf(getg()); b != nil {
+	if bubbleIsInside() {
 		runningPanicDefers.Add(-1)
+		bubbleDies(value)
+	}
+}
+
+// bubbleDies is called for anything else that would end the program, and does not return in a bubble.
+func bubbleDies(value any) {
+	if b := nodeBubbleOf(getg()); b != nil {
 		stack := make([]uintptr, 64)
 		b.panicValue, b.panicStack = value, stack[:callers(1, stack)]
 		b.fail("panic", getg())
 		block()
 	}
+}
+
+//go:linkname bubbleIsInside
+func bubbleIsInside() bool { return nodeBubbleOf(getg()) != nil }
+
+// bubbleIsCalledByLibrary returns true in a bubble, if the function that is so many calls above this
+// one is not in the standard library.
+func bubbleIsCalledByLibrary(calls int) bool {
+	if !bubbleIsInside() {
+		return false
+	}
+
+	var pcs [1]uintptr
+	callers(calls, pcs[:])
+	caller := findfunc(pcs[0] - 1)
+	if !caller.valid() {
+		return false
+	}
+	file, _ := funcline(caller, pcs[0]-1)
+	if bubbleSources != "" {
+		return !stringslite.HasPrefix(file, bubbleSources)
+	}
+
+	// With -trimpath, only the path of a module tells it from the standard library.
+	folder, _, _ := stringslite.Cut(file, "/")
+	return stringslite.IndexByte(folder, '.') >= 0 || stringslite.HasPrefix(funcname(caller), "main.")
+}
+
+// bubbleSources is the folder of the standard library. It is empty with -trimpath.
+var bubbleSources string
+
+// bubbleAddress returns the pointer that an interface holds.
+func bubbleAddress(pointer any) unsafe.Pointer { return efaceOf(&pointer).data }
+
+// bubbleMaySwitch is called before a goroutine takes a lock, and may let another one run first. It
+// never does so for a lock that is a global variable or that the standard library takes, because many
+// of those guard a cache, and are taken only the first time in a process.
+//
+//go:linkname bubbleMaySwitch
+func bubbleMaySwitch(lock any) {
+	b := nodeBubbleOf(getg())
+	if b == nil || !b.switchesAtLocks || b.runnable.empty() || b.aside.ptr() == getg() {
+		return
+	}
+	if inheap(uintptr(bubbleAddress(lock))) && bubbleIsCalledByLibrary(3) && bubbleDraw(&b.order)%4 == 0 {
+		b.switchesLeft++
+		Gosched()
+	}
+}
+
+// bubbleLocks is called next. The writer of a sync.RWMutex calls it for the sync.Mutex at its start.
+//
+//go:linkname bubbleLocks
+func bubbleLocks(lock any) {
+	if b := nodeBubbleOf(getg()); b != nil {
+		b.locks = append(b.locks, bubbleAddress(lock))
+	}
+}
+
+// bubbleTried is called after a goroutine has tried to take a lock, and returns isTaken.
+//
+//go:linkname bubbleTried
+func bubbleTried(lock any, isTaken bool) bool {
+	b := nodeBubbleOf(getg())
+	if b != nil && isTaken {
+		b.locks = append(b.locks, bubbleAddress(lock))
+	} else if b != nil && b.findLock(lock) < 0 {
+		b.fail("shared", getg())
+		block()
+	}
+	return isTaken
+}
+
+//go:linkname bubbleUnlocks
+func bubbleUnlocks(lock any) {
+	if b := nodeBubbleOf(getg()); b != nil {
+		if i, last := b.findLock(lock), len(b.locks)-1; i >= 0 {
+			b.locks[i] = b.locks[last]
+			b.locks = b.locks[:last]
+		}
+	}
+}
+
+func (b *nodeBubble) findLock(lock any) int {
+	i := len(b.locks) - 1
+	for i >= 0 && b.locks[i] != bubbleAddress(lock) {
+		i--
+	}
+	return i
+}
+
+// bubblePuts adds an item to a sync.Pool, and returns true, if it is called in a bubble.
+//
+//go:linkname bubblePuts
+func bubblePuts(pool, item any) bool {
+	b := nodeBubbleOf(getg())
+	if b != nil {
+		key := bubblePool{bubbleAddress(pool), b.aside.ptr() == getg()}
+		b.pools[key] = append(b.pools[key], item)
+	}
+	return b != nil
+}
+
+// bubbleGets takes the newest item from a sync.Pool, and returns whether it is called in a bubble.
+//
+//go:linkname bubbleGets
+func bubbleGets(pool any) (item any, isInside bool) {
+	b := nodeBubbleOf(getg())
+	if b != nil {
+		key := bubblePool{bubbleAddress(pool), b.aside.ptr() == getg()}
+		if items := b.pools[key]; len(items) > 0 {
+			item, b.pools[key] = items[len(items)-1], items[:len(items)-1]
+		}
+	}
+	return item, b != nil
+}
+
+// bubbleStepsAside begins work that must not change the run. Its result is for bubbleComesBack.
+//
+//go:linkname bubbleStepsAside
+func bubbleStepsAside() (wasAside bool) {
+	b := nodeBubbleOf(getg())
+	if b == nil || b.aside.ptr() == getg() {
+		return true
+	}
+	b.aside, b.iterationsAside = getg().guintptr(), 0
+	return false
+}
+
+//go:linkname bubbleComesBack
+func bubbleComesBack(wasAside bool) {
+	if !wasAside {
+		nodeBubbleOf(getg()).aside = 0
+	}
+}
+
+//go:linkname bubbleNumbersType
+func bubbleNumbersType() { bubbleHasNumberedType = bubbleHasNumberedType || bubbleIsInside() }
+
+// bubbleReadsClock returns the time for time.Now in a bubble, which may be one of testing/synctest.
+func bubbleReadsClock() int64 {
+	bubbleWatchesClock()
+	if b := nodeBubbleOf(getg()); b != nil {
+		return b.now + b.lead
+	}
+	return getg().bubble.now
+}
+
+func bubbleWatchesClock() {
+	// A timer that fires reads the clock too, but on the system stack.
+	gp := getg()
+	if b := nodeBubbleOf(gp); b != nil && gp != gp.m.g0 && gp != b.aside.ptr() {
+		b.watchesClock = true
+	}
+}
+
+// bubbleMapStart returns a random number for the start of an iteration over a map.
+//
+//go:linkname bubbleMapStart
+func bubbleMapStart(keyType uint32, size uint64) uint64 {
+	b := nodeBubbleOf(getg())
+	if b == nil {
+		return rand()
+	}
+
+	kind := bubbleMix(uint64(keyType)<<32 + size)
+	count := &b.iterations[kind%uint64(len(b.iterations))]
+	if b.aside.ptr() == getg() {
+		count = &b.iterationsAside
+	}
+	*count++
+	return bubbleMix(b.mapSeed ^ (kind + uint64(*count)))
 }
 
 // bubbleOrder returns a random number for the order of select and of timers.
