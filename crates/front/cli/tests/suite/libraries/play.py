@@ -12,7 +12,7 @@ def play(cls):
     try:
         return quorate_node.play(cls, lines)
     except ValueError as error:
-        # The maintainer accepts that a repair ends the run early, and adds the line that the error names.
+        # A repair has ended the run early, so the maintainer adds the line that the error names.
         with open(lines, "a", encoding="utf-8") as file:
             print(str(error).split("`")[1], file=file)
         return quorate_node.play(cls, lines)
