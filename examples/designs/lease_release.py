@@ -5,7 +5,7 @@ name, so that the next one need not wait. The report is about a bug of this kind
 simpler than its code.
 
 Flaw: The leader deletes its name while it still works, so two controllers work at once.
-Repair: The leader stops its work first.
+Repair: The leader stops its work before it deletes its name.
 Source: https://github.com/kubernetes/kubernetes/pull/139991
 """
 

@@ -50,6 +50,8 @@ _MODULES = {
     "uuid": _UNIQUE,
     **dict.fromkeys(["os", "posix", "nt", "pathlib", "socket", "subprocess"], _OUTSIDE),
     **dict.fromkeys(["threading", "_thread", "multiprocessing"], _OUTSIDE),
+    **dict.fromkeys(["sqlite3", "_sqlite3", "dbm", "shelve", "shutil", "tempfile"], _OUTSIDE),
+    **dict.fromkeys(["urllib.request", "http.client", "smtplib", "concurrent.futures"], _OUTSIDE),
     **dict.fromkeys(["asyncio", "_asyncio"], _WAIT),
     **dict.fromkeys(["ctypes", "gc", "importlib"], _OUTSIDE),
 }

@@ -307,7 +307,7 @@ def test_a_verdict_names_the_loop_that_it_has_bounded(program):
     assert verdict.bounds == ["3 iterations of the loop at program0.py:19"]
 
     raised = q.check(program(POLLING, SAFE), set={"max_iterations": 5})
-    assert raised.bounds == ["5 iterations of the loop at program1.py:18"]
+    assert raised.bounds == ["5 iterations of the loop at program1.py:19"]
 
 
 def test_a_bound_on_a_loop_is_no_deadlock_and_no_proof_of_liveness(program):
