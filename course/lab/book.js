@@ -53,6 +53,12 @@ export function book() {
   const index = markdown(
     "# A first course on agreement",
     "`quorate lab` shows the same chapters in motion, and lets you change the runs and the rules.",
+    `[In the lab](../how-to/teach-a-course.md#in-the-lab) says what you can click. The lab does not save your progress.
+The address names the page and your changes, so bookmark it to go on later.`,
+    `The course assumes that you can read pseudocode and follow a proof by induction or by contradiction. Chapter 14 also needs
+elementary probability. You need to know nothing about distributed systems, and you write no code.`,
+    `As an estimate, allow 15 to 30 minutes for a chapter with its exercises, and an hour each for Paxos and Raft. The homework
+comes on top. For a short unit on crashes, take chapters 1, 2, 5, 7, 15 and 16. For one on traitors, take 4, 7, 10, 11 and 13.`,
     chapters.map((it) => `${it.number}. [${it.title}](${it.name}.md): ${it.question}`).join("\n"),
   );
   const answers = chapters

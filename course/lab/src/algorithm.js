@@ -359,19 +359,27 @@ export class Algorithm {
     if (run && outcome === "violated") this.player.show(run);
 
     const broken = timeline.requirements.find((it) => it.verdict === "violated" && !it.asks_if_reachable);
-    if (broken && outcome !== "violated" && !isReach) {
+    const isOverruled = broken && outcome !== "violated" && !isReach;
+    if (isOverruled && (attacked.length === 0 || attacked.includes(broken.name))) {
       const words = `The run below violates ${broken.name}, which is beyond what this search has covered.`;
       return this.status.answer("", answer, element("strong", {}, words));
     }
 
     const [result, sentence] = isReach ? reachability(answer) : attack(answer, attacked);
-    const isSettled = outcome === "violated" || outcome === "proved";
+    // A proof settles a prediction only if it covers all that the page has asked about.
+    const isCovered = isReach || attacked.every((name) => answer.requirements.includes(name));
+    const isSettled = outcome === "violated" || (outcome === "proved" && isCovered);
+    const searched = outcome === "proved" && answer.scope.match(/\bn = (\d+)/)?.[1];
     const isPosed = key(question) === key(this.challenge?.check) && outcome === this.challenge?.verdict;
     this.status.answer(
-      isReach && outcome === "violated" ? "" : toneOf(outcome),
+      isOverruled || (isReach && outcome === "violated") ? "" : toneOf(outcome),
       answer,
       element("strong", {}, result),
       sentence,
+      !!searched &&
+        Number(searched) !== timeline.n &&
+        ` The proof is for ${searched} processes, not the ${timeline.n} below.`,
+      isOverruled && ` But the run below violates ${broken.name}, which was not the question.`,
       isPosed && ` ${this.challenge?.reason}`,
       isSettled && guess && element("mark", {}, guess === outcome ? "You were right" : "You predicted otherwise"),
     );

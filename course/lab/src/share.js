@@ -17,7 +17,7 @@ export function welcomeLinks() {
 
 /** Copies the link to what the page shows. Returns the words that tell of it. */
 export async function copyLink() {
-  const use = isServed() ? " It opens in any running `quorate lab`, or with `quorate lab 'LINK'`." : "";
+  const use = isServed() ? " `quorate lab 'LINK'` opens it on any machine." : "";
   try {
     await navigator.clipboard.writeText(link());
     return [`The link is copied.${use}`];

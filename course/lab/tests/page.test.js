@@ -238,6 +238,31 @@ test("the page on the duel of Paxos attacks termination", async () => {
   assert.match(await text(".view"), /No value is chosen yet.*random choices are left to chance/);
 });
 
+// The proposers of this page once timed out on themselves, and needed no rival for that.
+test("the duel of Paxos ends if one proposer crashes", async () => {
+  await open("#chapter=paxos&scene=7&answer=--crash+p1@23ms+--until+100ms");
+  assert.match(await text(".view"), /Chosen at/);
+  const alone = "--inputs+0,-,-+--delay+5ms+--set+learn=all+--set+patience=16000+--choices+first";
+  await open(`#run+paxos+${alone}`);
+  assert.match(await text(".view"), /Chosen at 15 ms:0 in ballot 1\.0/);
+});
+
+test("a prediction is not graded if the proof leaves a requirement open", async () => {
+  await open("#chapter=raft&scene=2");
+  await page.getByLabel("it holds").click();
+  await click("Break it");
+  await until(".status", /neither a counterexample nor a proof\. The proof is for 3 processes, not the 5 below/);
+  assert.doesNotMatch(await text(".status"), /You were right|You predicted/);
+});
+
+test("the answer is about the question, also if the run violates something else", async () => {
+  await open("#chapter=chance&scene=9");
+  await page.getByLabel("decide", { exact: true }).fill("3");
+  await until(".view", /termination is violated/);
+  await click("Break it");
+  await until(".status", /no run violates agreement.*But the run below violates termination/);
+});
+
 test("Raft without its vote restriction loses a committed entry", async () => {
   await open("#chapter=raft&scene=1");
   await click(/^5.2 vote/);
@@ -285,6 +310,7 @@ test("the solutions of the exercises show what their texts say", async () => {
   await click("Show the solution");
   await until(".status", "nobody has decided");
   assert.doesNotMatch(await text(".view"), /decides/);
+  assert.match(await text(".view"), /No value is chosen yet/);
   await open("#exercise=raft");
   await click("Show the solution");
   await until(".view", /slot 1: read.*linearizability is violated/);

@@ -51,8 +51,8 @@ impl Task {
             (goal, Some(given)) => {
                 let mut run = self.make(catalogue, &input::read(given, &base.question)?)?;
                 solution.headline = goal.grade(&run.trace).text;
-                if let Goal::Undecided(_) = goal {
-                    run.trace = while_undecided(run.trace);
+                if let Goal::Undecided(steps) = goal {
+                    run.trace = while_undecided(run.trace, steps);
                 }
                 solution.question = Some(run.question.clone());
                 solution.runs.push(run);
@@ -105,11 +105,20 @@ impl Task {
     }
 }
 
-/// Cuts a run off before its first decision, which comes after the steps that the task is about.
-fn while_undecided(trace: Trace) -> Trace {
+/// Cuts a run off after the steps that the task is about, and before its first decision. In later
+/// steps a value may be chosen, and then the network could no longer prevent a decision.
+fn while_undecided(trace: Trace, steps: u32) -> Trace {
+    let mut all_steps = trace.events.iter().filter(|event| {
+        matches!(
+            event.kind,
+            EventKind::Receive { .. } | EventKind::Request { .. } | EventKind::Timer { .. }
+        )
+    });
+    let last = all_steps.nth(steps.saturating_sub(1) as usize).and_then(|event| event.at);
     let decision = trace.events.iter().find(|event| matches!(event.kind, EventKind::Decide { .. }));
     let before = decision.and_then(|event| event.at?.checked_sub(1));
-    truncate(trace, before.map(|ticks| ticks as f64 / TICKS_PER_MS as f64))
+    let end = last.into_iter().chain(before).min();
+    truncate(trace, end.map(|ticks| ticks as f64 / TICKS_PER_MS as f64))
 }
 
 /// Marks the undelivered messages of a run without losses as still in flight.

@@ -37,8 +37,8 @@ rules! {
         you last updated it.";
     PROPOSE = "P2": "If the coordinator has estimates from a majority, then it proposes the most \
         recently updated estimate to all.";
-    ACK = "P3a": "If the proposal arrives, then take it as your estimate, and acknowledge it to \
-        the coordinator.";
+    ACK = "P3a": "If the proposal arrives, then take it as your estimate, note this round as that \
+        of the update, and acknowledge it to the coordinator.";
     NACK = "P3b": "If you suspect the coordinator before its proposal arrives, then refuse, and go \
         to the next round.";
     DECIDE = "P4a": "If a majority has acknowledged the proposal, then its value is locked, and \

@@ -73,7 +73,8 @@ rules! {
         ignore smaller ballots. Report your last vote, and the intents of smaller ballots.";
     EXPAND = "2": "If a majority, the ballot's quorum and all processes in the reported intents \
         have promised, then take the value of the largest reported ballot, or else your own value.";
-    ACCEPTED = "2b": "If no larger ballot was promised, then accept the value and store it.";
+    ACCEPTED = "2b": "If no larger ballot was promised, then raise your promise to this ballot, \
+        and store the ballot and the value as your vote.";
     CHOSEN = "4": "If the ballot's quorum has accepted the value, then the value is chosen. Decide \
         it, and tell all.";
     FORGET = "3": "If the new quorum has accepted the value, then all may forget the intents of \

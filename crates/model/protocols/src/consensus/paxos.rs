@@ -38,21 +38,22 @@ rules! {
     PREPARE = "1a": "To propose, choose a ballot that was never used, store it, and send prepare \
         to all.";
     PROMISE = "1b": "If prepare arrives and no larger ballot was promised, then store a promise to \
-        reject smaller ballots, and report the last accepted value.";
+        reject smaller ballots, and report the last accepted value with its ballot.";
     ACCEPT = "2a": "If a majority has promised, then ask all to accept the reported value with the \
         largest ballot. If none was reported, then take your own value.";
-    ACCEPTED = "2b": "If accept arrives and no larger ballot was promised, then accept the value \
-        and store it.";
+    ACCEPTED = "2b": "If accept arrives and no larger ballot was promised, then raise your promise \
+        to its ballot, store the ballot and the value, and answer accepted.";
     REFUSE = "nack": "If a ballot is smaller than the promised one, then reject it, and return the \
         promised ballot.";
-    CHOSEN = "learn": "If you hear that a majority has accepted a value in one ballot, then decide \
-        that value and tell all.";
+    CHOSEN = "learn": "If you hear that a majority has accepted a value in your current ballot, \
+        then decide that value and tell all. With learn=all, any one ballot counts, until a \
+        rejection clears the counts.";
     LEARN_DECISION = "told": "If another process tells you which value is chosen, then decide that \
         value.";
     RETRY = "retry": "If there is no decision after a random time, then try again with a larger \
         ballot.";
     ASK = "ask": "If you time out and have nothing to propose, then ask the others which value is \
-        chosen.";
+        chosen. At every second timeout, retry instead, to finish their ballots.";
     ANSWER = "answer": "If a process asks which value is chosen and you know it, then answer.";
 }
 
@@ -68,7 +69,7 @@ mutants! {
     LATE_PROMISE = "late-promise" breaks ACCEPT: "lets a promise that comes late change the value: \
         it asks again, in the same ballot, for another one", "";
     ACCEPT_KEEPS_PROMISE = "accept-raises-nothing" breaks ACCEPTED: "accepts a ballot without \
-        raising its promise, as the text reads literally", "Lamport 2001, 2.2, read literally";
+        raising its promise to that ballot", "Lamport 2001, 2.2, read literally";
     MIXED_BALLOTS = "mixed-ballots" breaks CHOSEN: "counts acceptances of one value in different \
         ballots together", "";
     ONE_BALLOT = "one-ballot" breaks PROMISE, ACCEPTED: "stores one ballot for the promise and the \
@@ -490,7 +491,11 @@ impl Proposer {
         }
         self.ballot = promised;
         cx.persist(ProposerRecord::Highest(promised));
-        Self::forget_voters(cx);
+        // With learn=all too, or a long duel would leave a count behind for each of its ballots.
+        match cx.has_mutation(MIXED_BALLOTS) {
+            true => Self::forget_voters(cx),
+            false => cx.clear_all_voters(),
+        }
         if core::mem::replace(&mut self.phase, Phase::Idle) != Phase::Idle {
             self.retry_later(cx);
         }

@@ -38,12 +38,13 @@ rules! {
 mutants! {
     BARE_MAJORITY = "bare-majority" breaks KEEP: "keeps maj if more than n/2 sent it, and not n/2 \
         + f", "";
-    AT_LEAST = "at-least" breaks KEEP: "keeps maj if mult >= n/2 + f, which works for odd n", "";
+    AT_LEAST = "at-least" breaks KEEP: "keeps maj if mult >= n/2 + f", "";
     ROUNDED = "half-rounded-down" breaks KEEP: "keeps maj if mult >= n/2 + f, with n/2 rounded \
         down, as integer division does", "";
     TWO_F_PLUS_ONE = "two-f-plus-one" breaks KEEP: "keeps maj if mult >= 2f+1: a majority of \
         correct processes among those who sent it, and not among all", "";
-    ABOVE = "above-n-minus-f" breaks KEEP: "keeps maj if mult > n-f, and not if mult >= n-f", "";
+    ABOVE = "above-n-minus-f" breaks KEEP: "keeps maj only if mult > n-f, which is more votes than \
+        the correct processes may have", "";
     ONE_KING = "one-king" breaks KING_SENDS: "the first king reigns in every phase", "";
     EARLY = "one-phase-early" breaks DECIDE: "decides after f phases", "";
     NEVER_OBEYS = "never-obeys" breaks OBEY: "keeps its maj, whatever the king says", "";

@@ -34,12 +34,14 @@ rules! {
     PREPARE = "1a": "If no leader was heard for a while, then choose a ballot above all that you \
         have seen, store it, and ask all to promise it.";
     PROMISE = "1b": "If no larger ballot was promised, then store a promise to reject smaller \
-        ballots, and report what you accepted in each slot.";
+        ballots, and report what you accepted in each slot, and in which ballot.";
     ADOPT = "2": "If a majority has promised, then lead. For each slot, propose the entry that was \
         accepted in the largest ballot, or a no-op if there is none.";
     ACCEPT = "2a": "If the leader gets a command, then it proposes the command for the next slot.";
-    ACCEPTED = "2b": "If no larger ballot was promised, then accept the entry and store it.";
-    CHOSEN = "learn": "If a majority has accepted the entry of a slot, then that entry is chosen.";
+    ACCEPTED = "2b": "If no larger ballot was promised, then raise your promise to this ballot, \
+        accept the entry, and store it with the ballot.";
+    CHOSEN = "learn": "If a majority has accepted the entry of a slot in one ballot, then that \
+        entry is chosen.";
     FOLLOWER_COMMIT = "commit": "If the leader names a slot as chosen, then the entries that you \
         accepted in its ballot are chosen up to that slot.";
     HEARTBEAT = "beat": "The leader sends heartbeats, and retransmits the proposals that are not \

@@ -80,14 +80,17 @@ rules! {
     TIMEOUT = "5.2 timeout": "If no leader is heard within a random election timeout, then start \
         an election.";
     CAMPAIGN = "5.2 stand": "To start an election, increment the term, vote for yourself, store \
-        both, and send RequestVote to all members.";
+        both, reset the election timer, and send RequestVote to all members.";
     VOTE = "5.2 vote": "If you have voted for no other candidate in this term, then you may grant \
-        the vote. Store votedFor before you answer.";
+        the vote. If you grant it, then store votedFor and reset the election timer before you \
+        answer.";
     LOG_UP_TO_DATE = "5.4.1 log": "If the candidate's log is less up to date than yours, then \
         refuse the vote. A log is less up to date if its last term is earlier, or if that term is \
-        the same and the log is shorter.";
-    BECOME_LEADER = "5.2 lead": "If a quorum has voted for you, then become leader, append an \
-        empty entry of the new term, and send it to all.";
+        the same and the log is shorter. This is the paper's rule, which raft-plain follows. A \
+        variant that has the rule offer follows that rule instead.";
+    BECOME_LEADER = "5.2 lead": "If a quorum has voted for you, then become leader. For each \
+        follower, set nextIndex to your last index + 1, and matchIndex to 0. Append an empty entry \
+        of the new term, and send it to all.";
     APPEND = "5.3 append": "If the leader gets commands, then it appends them to its log, stores \
         them, and sends them to all followers.";
     STORE = "5.3 store": "If the entry before the new ones matches, then store the new entries and \
@@ -97,7 +100,8 @@ rules! {
     LOWER_NEXT_INDEX = "5.3 back": "If AppendEntries is rejected, then the leader lowers nextIndex \
         to where the logs may agree, but never below matchIndex.";
     MATCH = "5.3 match": "If AppendEntries is accepted in this term and membership, then the \
-        leader raises matchIndex.";
+        leader raises matchIndex to the last entry of that message, and nextIndex to at least \
+        matchIndex + 1.";
     COMMIT = "5.4.2 commit": "If a quorum has stored an entry of the leader's own term, then the \
         leader commits that entry and all entries before it.";
     FOLLOWER_COMMIT = "5.3 heard": "If the leader has committed more than you, then commit as \
@@ -155,8 +159,9 @@ rules! {
         read at once, unless leadership is being transferred or the leader has been silent since.";
     IGNORE_VOTE_REQUEST = "T4.2.3 stick": "If a leader was heard a short while ago, then ignore \
         RequestVote and its term.";
-    OFFER_LOG = "offer": "If a candidate's log is behind, then vote for it and send it the entries \
-        that it lacks, unless your log has entries of the candidate's term.";
+    OFFER_LOG = "offer": "If a candidate's log is behind, then do not refuse as in 5.4.1, but vote \
+        for it and send it the entries that it lacks. Refuse only if your log has an entry of the \
+        candidate's term. This rule is not in the paper.";
     ADOPT = "adopt": "If you have won an election, then take over the most up-to-date log among \
         your voters before you lead.";
     ASK_NEW_MEMBERS = "named": "If a vote names members that you have not asked, or a process with \

@@ -38,7 +38,8 @@ pub use data::{Config, Durable, EntryPayload, LogEntry, LogId, Message, Record, 
 
 rules! {
     TERM = "5.1": "If a message has a later term, then store that term, clear votedFor, and become \
-        a follower. If it has an earlier term, then ignore it.";
+        a follower. If it has an earlier term, then ignore it (figure 2 rejects it, and returns \
+        currentTerm).";
     CAMPAIGN = "5.2 stand": "If your election timer runs out, then begin a new term, vote for \
         yourself, store both, reset the timer, and ask for votes.";
     VOTE = "5.2 vote": "If votedFor is empty or this candidate, and its log is at least as up to \
