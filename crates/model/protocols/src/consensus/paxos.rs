@@ -46,8 +46,7 @@ rules! {
     REFUSE = "nack": "If a ballot is smaller than the promised one, then reject it, and return the \
         promised ballot.";
     CHOSEN = "learn": "If you hear that a majority has accepted a value in your current ballot, \
-        then decide that value and tell all. With learn=all, any one ballot counts, until a \
-        rejection clears the counts.";
+        then decide that value and tell all. With learn=all, any recent ballot counts.";
     LEARN_DECISION = "told": "If another process tells you which value is chosen, then decide that \
         value.";
     RETRY = "retry": "If there is no decision after a random time, then try again with a larger \
@@ -416,6 +415,14 @@ impl Proposer {
         }
     }
 
+    /// Drops the votes that learn=all keeps across a retry, once phase 1 has ended. Otherwise a
+    /// long duel would leave a count behind for each of its ballots.
+    fn forget_old_votes(cx: &mut Cx<'_>) {
+        if cx.config.all_learn && !cx.has_mutation(MIXED_BALLOTS) {
+            cx.clear_all_voters();
+        }
+    }
+
     /// Sets the retry timer with a random backoff, so that duelling proposers eventually separate.
     fn retry_later(&mut self, cx: &mut Cx<'_>) {
         cx.set_timer_with_backoff(Retry, cx.config.retry_timeout_ticks);
@@ -450,6 +457,7 @@ impl Proposer {
         if !cx.has_mutation(LATE_PROMISE) {
             self.phase = Phase::Accepting;
             cx.voters(Tally::Promises).clear();
+            Self::forget_old_votes(cx);
         }
         cx.broadcast(Message::Accept(ballot, value));
     }
@@ -491,11 +499,8 @@ impl Proposer {
         }
         self.ballot = promised;
         cx.persist(ProposerRecord::Highest(promised));
-        // With learn=all too, or a long duel would leave a count behind for each of its ballots.
-        match cx.has_mutation(MIXED_BALLOTS) {
-            true => Self::forget_voters(cx),
-            false => cx.clear_all_voters(),
-        }
+        Self::forget_voters(cx);
+        Self::forget_old_votes(cx);
         if core::mem::replace(&mut self.phase, Phase::Idle) != Phase::Idle {
             self.retry_later(cx);
         }
