@@ -222,7 +222,7 @@ fn rows(trace: &Trace, is_whole: bool) -> Vec<Row> {
                 let old = disks.insert((process, copy), new.clone());
                 let Some(old) = old.filter(|old| *old != new) else { continue };
                 let written = if is_whole { new } else { disk_change(&old, &new) };
-                // What a restart finds may have been written in the step that the crash has cut off.
+                // A restart may find what was written in the step that the crash has cut off.
                 let step = rows.iter().rfind(|row| row.kind.is_numbered());
                 let is_found = step.is_some_and(|step| step.kind == Kind::Restart);
                 let verb = if is_found { "has stored" } else { "stores" };
