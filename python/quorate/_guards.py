@@ -30,19 +30,12 @@ class _Guard(_virtual.World):
         self._step.refuse(message, running_place())
 
 
-@contextlib.contextmanager
-def _guarding(step: Step) -> Iterator[None]:
-    _virtual.install()
-    outer = _virtual.enter(_Guard(step))
-    try:
-        yield
-    finally:
-        _virtual.enter(outer)
-
-
 def guarded(step: Step, is_needed: bool) -> contextlib.AbstractContextManager[None]:
     """Returns a context in which a step that is not replayed reaches nothing outside its state."""
-    return _guarding(step) if is_needed else contextlib.nullcontext()
+    if not is_needed:
+        return contextlib.nullcontext()
+    _virtual.install()
+    return _virtual.entered(_Guard(step))
 
 
 class Inspector(_virtual.World):
@@ -70,11 +63,10 @@ class Inspector(_virtual.World):
         """Makes this the world of its thread, and ends its processes afterwards."""
         with one_at_a_time:
             _virtual.install()
-            outer = _virtual.enter(self)
             try:
-                yield
+                with _virtual.entered(self):
+                    yield
             finally:
-                _virtual.enter(outer)
                 for live in self._lives.values():
                     self._refusal = self._refusal or live.step.refusal
                     live.close()

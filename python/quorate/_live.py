@@ -445,20 +445,14 @@ class Live:
         """Makes this the running loop and the world of its thread."""
         outer_loop = asyncio._get_running_loop()
         outer_hooks = sys.get_asyncgen_hooks()
-        # The collector could run finalisers of any object at any time, which no replay repeats.
-        was_collecting = gc.isenabled()
-        gc.disable()
         asyncio._set_running_loop(self._loop)
         sys.set_asyncgen_hooks(finalizer=self._close_generator)
-        outer_world = _virtual.enter(self.world)
         try:
-            yield
+            with _virtual.entered(self.world):
+                yield
         finally:
-            _virtual.enter(outer_world)
             sys.set_asyncgen_hooks(*outer_hooks)
             asyncio._set_running_loop(outer_loop)
-            if was_collecting:
-                gc.enable()
 
     def _close_generator(self, generator: Any) -> None:
         """Runs the `finally` blocks of an abandoned async generator, as the standard loop does."""

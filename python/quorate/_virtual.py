@@ -143,11 +143,23 @@ class _Thread(threading.local):
 _here = _Thread()
 
 
-def enter(world: World | None) -> World | None:
-    """Gives this thread a world, and returns the one that it had."""
+@contextlib.contextmanager
+def entered(world: World) -> Iterator[None]:
+    """Gives this thread a world, and keeps the garbage collector from running meanwhile.
+
+    The collector could run the finaliser of any object at any time. One that reads the clock or
+    closes a socket would then count as a part of the step.
+    """
     outer = _here.world
+    was_collecting = gc.isenabled()
+    gc.disable()
     _here.world = world
-    return outer
+    try:
+        yield
+    finally:
+        _here.world = outer
+        if was_collecting:
+            gc.enable()
 
 
 def _world() -> World | None:

@@ -1,5 +1,6 @@
 """What checked code talks to: any object as a service, the object store, and the receipts."""
 
+import os
 import sqlite3
 import subprocess
 
@@ -26,6 +27,30 @@ class Booker(q.Protocol, n=2, f=0):
     @staticmethod
     def invariant_one_owner(db):
         assert len(db.execute("select * from seats").fetchall()) <= 1
+
+
+def test_the_finaliser_of_other_garbage_is_no_part_of_a_step():
+    # An old connection of redis-py was once collected within a step, and its call of `os.getpid`
+    # was blamed on that step. This garbage renews itself, so that each collection finds some.
+    process_ids = set()
+
+    class Garbage:
+        is_renewed = True
+
+        def __init__(self):
+            self.cycle = self
+
+        def __del__(self):
+            process_ids.add(os.getpid())
+            if Garbage.is_renewed:
+                Garbage()
+
+    Garbage()
+    try:
+        assert q.check(Booker).violated == ["one-owner"]
+    finally:
+        Garbage.is_renewed = False
+    assert process_ids == {os.getpid()}
 
 
 def test_a_database_is_a_service_and_its_exceptions_reach_the_caller():
