@@ -134,7 +134,9 @@ class Timers:
 
     def fire(self, name: str) -> list[asyncio.Handle]:
         """Lets the time of a timer pass, and returns its callbacks. A user's timer has none."""
-        timer = next((it for it in self._timers if it.name == name and it.is_running), None)
+        timer = next(
+            (other for other in self._timers if other.name == name and other.is_running), None
+        )
         if timer is None:
             return []
         self._timers.remove(timer)
@@ -177,7 +179,9 @@ class Timers:
                 continue
 
             # The engines let a timer overtake an equally long one, which `asyncio` never does.
-            equals = [it for it in self._timers if it.is_running and it.ticks == timer.ticks]
+            equals = [
+                other for other in self._timers if other.is_running and other.ticks == timer.ticks
+            ]
             if timer.is_of_loop and equals:
                 timer.extra_ticks = 1 + max(equal.extra_ticks for equal in equals)
             timer.is_running = True

@@ -38,8 +38,8 @@ def running_frames() -> Iterator[types.FrameType]:
 def running_place() -> Place | None:
     """Returns the innermost running line of the user's code, or else that of a library."""
     places = [(frame.f_code.co_filename, frame.f_lineno) for frame in running_frames()]
-    own = (place for place in places if not is_library(place[0]))
-    return next(own, places[0] if places else None)
+    of_user = (place for place in places if not is_library(place[0]))
+    return next(of_user, places[0] if places else None)
 
 
 def is_library_running() -> bool:
@@ -57,8 +57,8 @@ def waiting_frame(task: asyncio.Task[Any]) -> types.FrameType | None:
             frames.insert(0, coroutine.cr_frame)
         coroutine = coroutine.cr_await
 
-    own = (frame for frame in frames if not is_library(frame.f_code.co_filename))
-    return next(own, frames[0] if frames else None)
+    of_user = (frame for frame in frames if not is_library(frame.f_code.co_filename))
+    return next(of_user, frames[0] if frames else None)
 
 
 def waiting_place(task: asyncio.Task[Any] | None) -> Place | None:

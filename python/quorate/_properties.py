@@ -377,7 +377,9 @@ class Property:
         self.reads: list[str] | None = None
         if self.kind != "lemma":
             self.reads = self._watch or sorted(_names_in(list(self._parameters), subject))
-        if self.reads is not None and any(it.factory and it.name in taken for it in subject.roles):
+        if self.reads is not None and any(
+            role.factory and role.name in taken for role in subject.roles
+        ):
             self.reads = [*self.reads, SERVED]
         if self._watch and subject.has_replay:
             self.reads = [*self._watch, HISTORY]

@@ -209,7 +209,11 @@ class Subject(Declaration):
         cancellable = []
         for role in (self.members, *self.roles):
             handlers = [getattr(role.cls, name, None) for name in ("on_input", *dict(role.actions))]
-            if any(inspect.iscoroutinefunction(inspect.unwrap(it)) for it in handlers if it):
+            if any(
+                inspect.iscoroutinefunction(inspect.unwrap(handler))
+                for handler in handlers
+                if handler
+            ):
                 cancellable.append(role)
         if not cancellable:
             message = "max_cancellations has no effect, because no on_input and no action"

@@ -278,7 +278,9 @@ class Time:
 
     def __float__(self) -> float:
         seconds = self._world.seconds_at
-        return self._constant + sum(it * seconds(moment) for moment, it in self._factors.items())
+        return self._constant + sum(
+            factor * seconds(moment) for moment, factor in self._factors.items()
+        )
 
     def __getattr__(self, name: str) -> Any:
         if not hasattr(float, name):
@@ -295,7 +297,9 @@ def _of_number(name: str) -> Callable[..., Any]:
     """Returns a special method of `Time` that is that of its number."""
 
     def method(*operands: Any) -> Any:
-        first, *others = [float(it) if type(it) is Time else it for it in operands]
+        first, *others = [
+            float(operand) if type(operand) is Time else operand for operand in operands
+        ]
         return getattr(first, name)(*others)
 
     return method
@@ -342,7 +346,7 @@ class _CachedFunction:
         self.real = real
         self._empty = _empty_copy(real)
 
-    def _own(self) -> Any:
+    def _of_process(self) -> Any:
         world = _world()
         if world is None:
             return self.real
@@ -351,14 +355,14 @@ class _CachedFunction:
         return world.caches()[self]
 
     def __call__(self, *arguments: Any, **keywords: Any) -> Any:
-        return self._own()(*arguments, **keywords)
+        return self._of_process()(*arguments, **keywords)
 
     def __get__(self, instance: Any, owner: Any = None) -> Any:
-        own = self._own()
-        return own.__get__(instance, owner) if hasattr(own, "__get__") else own
+        cached = self._of_process()
+        return cached.__get__(instance, owner) if hasattr(cached, "__get__") else cached
 
     def __getattr__(self, name: str) -> Any:
-        return getattr(self._own(), name)
+        return getattr(self._of_process(), name)
 
 
 def can_copy_cache(cached: Any) -> bool:
@@ -373,10 +377,10 @@ def _empty_copy(cached: Any) -> Any:
     """Returns a copy of a cached function, with an empty cache. It may be the function itself."""
     if isinstance(cached, functools._lru_cache_wrapper):
         return functools.lru_cache(**cached.cache_parameters())(cached.__wrapped__)
-    own = copy.deepcopy(cached)
-    if own is not cached and hasattr(own, "cache_clear"):
-        own.cache_clear()
-    return own
+    duplicate = copy.deepcopy(cached)
+    if duplicate is not cached and hasattr(duplicate, "cache_clear"):
+        duplicate.cache_clear()
+    return duplicate
 
 
 def refuse_outside(world: World, what: str) -> NoReturn:
@@ -464,7 +468,7 @@ def _as_completed(_: World, fs: Any, **options: Any) -> Any:
 
 def _real(name: str) -> Any:
     """Returns a real function. A variable that held it would get the stand-in, like any other."""
-    return next(it.real for it in _stand_ins() if it.real.__name__ == name)
+    return next(stand_in.real for stand_in in _stand_ins() if stand_in.real.__name__ == name)
 
 
 @functools.cache
@@ -628,7 +632,9 @@ def _replace_references(replacements: dict[int, Any], old: list[Any]) -> None:
     classes = []
     for owner in gc.get_referrers(*owners) if owners else ():
         if type(owner) is types.FunctionType and owner.__defaults__:
-            owner.__defaults__ = tuple(replacements.get(id(it), it) for it in owner.__defaults__)
+            owner.__defaults__ = tuple(
+                replacements.get(id(default), default) for default in owner.__defaults__
+            )
         elif issubclass(type(owner), type):
             classes.append(owner)
 
@@ -713,9 +719,14 @@ def _swap_functions(to_real: bool) -> None:
     """Replaces the real functions by their stand-ins, or the other way round."""
     stand_ins = _stand_ins()
     if to_real:
-        _replace_references({id(it): it.real for it in stand_ins}, list(stand_ins))
+        _replace_references(
+            {id(stand_in): stand_in.real for stand_in in stand_ins}, list(stand_ins)
+        )
     else:
-        _replace_references({id(it.real): it for it in stand_ins}, [it.real for it in stand_ins])
+        _replace_references(
+            {id(stand_in.real): stand_in for stand_in in stand_ins},
+            [stand_in.real for stand_in in stand_ins],
+        )
 
 
 def uninstall() -> None:
