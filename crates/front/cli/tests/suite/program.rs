@@ -87,8 +87,15 @@ pub(crate) fn split(line: &str) -> Vec<String> {
 
 /// Creates an empty temporary folder with this name, replacing any earlier one, and returns its
 /// path.
+///
+/// Each test has a parent folder of its own, because tests run side by side. Two tests once derived
+/// the same name from their commands, and one deleted the file that the other was about to read.
 pub(crate) fn temp_folder(name: &str) -> PathBuf {
-    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    // The standard runner names a thread after its test. The generated cases share unnamed threads,
+    // so each of them puts the name of its case into `name`.
+    let test = std::thread::current().name().unwrap_or("cases").replace("::", "-");
+
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(test).join(name);
     let _ = std::fs::remove_dir_all(&path);
     std::fs::create_dir_all(&path).expect("a folder can be made");
     path
