@@ -23,7 +23,7 @@ for (const { check, algorithm } of sample(
     const attacked = check.require ?? algorithm.attacks;
     assert.ok(attacked.length === 0 || requirements.every((it) => attacked.includes(it)), `${requirements}`);
     assert.match(outcome, /^(proved|violated|no-violation)$/);
-    assert.doesNotMatch([headline, ...details].join("\n"), /cut short|time was up/);
+    assert.doesNotMatch([headline, ...details].join("\n"), /cut short|time was up|time budget/);
     assert.doesNotMatch([headline, ...details].join("\n"), hasOption);
   });
 }

@@ -335,7 +335,7 @@ impl Stop {
     /// Says why the work has ended, without the option of the command line that would help.
     pub fn without_advice(self) -> &'static str {
         match self {
-            Self::Engine(StopReason::Time) => "the time was up",
+            Self::Engine(StopReason::Time) => "the time budget was too small",
             Self::Engine(StopReason::Halt) => "it was interrupted",
             Self::Engine(StopReason::Memory | StopReason::Disk(_)) => "the memory was full",
             Self::Engine(StopReason::HostLost) => "another host has ended",
@@ -352,7 +352,8 @@ impl std::fmt::Display for Stop {
             );
         };
         out.write_str(match reason {
-            StopReason::Time => "the time was up (raise it with --budget)",
+            // The clock need not have run out, because a small budget also plans less work.
+            StopReason::Time => "the time budget was too small (raise it with --budget)",
             StopReason::Halt => "it was interrupted",
             StopReason::Memory => "the memory was full (raise it with --memory)",
             StopReason::Disk(kind) => {

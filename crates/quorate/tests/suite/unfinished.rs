@@ -11,7 +11,8 @@ fn a_plan_that_its_budget_cuts_short_says_so() -> quorate::Result<()> {
         let question = Question::default().protocol(protocol).budget(Duration::from_millis(millis));
         let verdict = quorate::check(quorate_built_in::catalogue(), &question)?;
         assert!(verdict.cut_short.is_some() && verdict.outcome != Outcome::Proved, "{verdict}");
-        assert!(verdict.to_string().contains("cut short   the time was up"), "{verdict}");
+        let text = verdict.to_string();
+        assert!(text.contains("cut short   the time budget was too small"), "{text}");
     }
     assert_eq!(
         quorate::check(quorate_built_in::catalogue(), &Question::new(4, 1).protocol("om"))?
