@@ -38,7 +38,7 @@ function filesOf({ name, number, title, question, names, run, scenes, proof, exe
     proof.steps.map(scene),
     proof.evidence.map(({ command, verdict, scope }) => [
       code(`$ quorate ${command}`, verdict),
-      scope && `That is ${scope}.`,
+      scope && `That result holds ${scope}.`,
     ]),
     exercises.length + experiments.length > 0 && "## Try it",
     exercises.map((it) => [named(call({ pose: { name: it } }).task.text, names), code(`quorate exercise ${it}`)]),
