@@ -531,15 +531,18 @@ class Base:
     __slots__ = ("__dict__", "_quorate")
     _quorate: Step
 
-    #: The problem that is solved. With `None`, the predicates of the class state it.
+    #: The standard problem that the protocol solves. With `None`, the predicates of the class are
+    #: its only requirements.
     problem: ClassVar[str | None] = "consensus"
     #: The faults that are tolerated: "none", "crash", "omission", "general-omission", "byzantine".
     faults: ClassVar[str] = "crash"
-    #: The resilience bound, such as "n > 3f". It selects n or f where a check leaves one out.
+    #: The resilience bound, such as "n > 3f". If a check gives only one of n and f, this bound
+    #: determines the other.
     bound: ClassVar[str] = "n > f"
     #: The requirements that are checked. The default depends on the problem.
     promises: ClassVar[Sequence[str] | None] = None
-    #: The attributes that the predicates may read. If all are durable, they see crashed processes.
+    #: The attributes that the predicates may read. If all of these attributes are durable, the
+    #: predicates also see the processes that are down.
     watch: ClassVar[Sequence[str] | None] = None
 
     def __init_subclass__(cls, **options: Any) -> None:
@@ -626,8 +629,8 @@ class Rounds(Base):
       signature `send(self, round, to)` it is called for each receiver.
     - `receive(self, round, inbox)` changes attributes, and may call `self.decide`.
 
-    Rounds count from 1. A traitor sends every value of the return type of `send`, or nothing. An
-    optional `lies(self, round, to)` returns fewer.
+    Rounds count from 1. A traitor can send any value of the return type of `send`, or nothing. To
+    try only some of those values, return them from `lies(self, round, to)`.
     """
 
     __slots__ = ()
@@ -649,18 +652,20 @@ class Protocol(Base):
 
     - `start(self)` sets the attributes that are not `durable`, at every boot.
     - `on_input(self, value)` gets a proposal, or a value to multicast.
-    - `on_message(self, sender, message)` gets a message. A traitor sends every value of the
-      annotated type of `message`. An optional `lies(self, to)` returns fewer.
+    - `on_message(self, sender, message)` gets a message. A traitor can send any value of the
+      annotated type of `message`. To try only some of those, return them from `lies(self, to)`.
     - `on_timer(self, name)` gets a timer that has expired.
 
     Each handler and each action may be an `async def`. At an `await`, other steps may come, and
     the process may crash.
 
-    A design with a size of its own says so in its class statement, as in
-    `class Writer(q.Protocol, n=2, f=1, restarts=True)`. Its processes are then called after it.
+    A design can give its number of processes in its class statement, as in `class
+    Writer(q.Protocol, n=2, f=1, restarts=True)`. Its processes are then named after the class, here
+    writer0 and writer1.
 
-    If there is an attribute `round`, the option `rounds` bounds it in a search. It bounds the
-    rounds of each `Ballot` too, and `rounds="any"` proves the protocol for all of those.
+    If there is an attribute `round`, the option `rounds` bounds it in a search. That option also
+    bounds the round number of each `Ballot`, and `rounds="any"` proves the protocol for all
+    ballots.
 
     The class attribute `clocks = q.Clocks(...)` bounds the drift, the pauses and the skew.
     """
@@ -670,7 +675,8 @@ class Protocol(Base):
     #: The timing that the protocol assumes: "asynchronous", "partial" or "synchronous".
     timing: ClassVar[str] = "asynchronous"
     #: The links that the protocol assumes: "strong", "reliable", "tcp" or "lossy". Lossy links may
-    #: lose and duplicate messages. With "tcp" they may lose, but neither duplicate nor reorder.
+    #: lose and duplicate messages. With "tcp", messages may be lost, but are neither duplicated nor
+    #: reordered.
     links: ClassVar[str] = "reliable"
     #: Whether each link must deliver in order.
     fifo: ClassVar[bool] = False
@@ -682,9 +688,10 @@ class Protocol(Base):
     repeat_requests: ClassVar[bool] = False
     #: How often the check may cancel each `on_input` and each action, at any `await`.
     max_cancellations: ClassVar[int] = 0
-    #: How often a search follows each `while` loop of code that is replayed.
+    #: How many iterations of each `while` loop a search follows, in code that is replayed.
     max_iterations: ClassVar[int] = 3
-    #: How many events a search lets reach each replayed process while its event loop is busy.
+    #: How many events may arrive at a replayed process while its event loop still has callbacks to
+    #: run.
     max_overlaps: ClassVar[int] = 1
     #: The assumptions that the protocol is meant to rely on, and that a check therefore does not
     #: test: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo",
@@ -749,10 +756,11 @@ class Protocol(Base):
         self._quorate.effects.append(("broadcast", self._quorate.message(message)))
 
     def now(self) -> Instant:
-        """Reads the clock of this process, which never runs backwards, and outlasts a crash.
+        """Reads the clock of this process, which never runs backwards and survives a crash.
 
         Compare the result with other readings, as in `self.now() - self.renewed > 100`. A class
-        that calls it is checked in a model with `Clocks`, in which timers keep to their durations.
+        that calls it is checked in a model with `Clocks`, in which each timer runs for its stated
+        duration.
         """
         return self._quorate.read_clock()
 
@@ -765,8 +773,8 @@ class Protocol(Base):
         message takes at most 10 ms where delays are bounded. Raises `ValueError` unless `ms` is
         between 0 and a day.
 
-        With `at` in place of `ms`, it runs when the clock shows that instant, or at once if that
-        has passed.
+        With `at` in place of `ms`, the timer fires when the clock shows that instant, or at once if
+        that instant has passed.
         """
         step = self._quorate
         if (ms is None) == (at is None):
@@ -789,7 +797,7 @@ class Protocol(Base):
     def set_timer_between(self, name: Any, min_ms: int, max_ms: int) -> None:
         """Starts or restarts a timer, for a random number of milliseconds, both ends included.
 
-        Where durations do not matter, a search explores one step, and not one for each duration.
+        If durations do not matter in the model, a search does not try each duration separately.
         Raises `ValueError` unless both ends are whole numbers between 0 and a day, in order.
         """
         are_whole = isinstance(min_ms, int) and isinstance(max_ms, int)
@@ -818,7 +826,7 @@ class Protocol(Base):
         return self._quorate.pick("any_of", options)
 
     def common_coin(self, toss: int) -> Value:
-        """Returns 0 or 1 at random, the same for all processes that name this `toss`."""
+        """Returns 0 or 1 at random. All processes that pass the same `toss` get the same bit."""
         if not isinstance(toss, int) or not 0 <= toss < 2**63:
             raise ValueError(f"a toss is a number from 0 on, not {toss!r}")
         if self._quorate.handler == "action":
@@ -836,7 +844,7 @@ class Protocol(Base):
     def invoke(self, method: str, *arguments: Any) -> None:
         """Begins an operation of `sequential`, as in `self.invoke("write", 1)`.
 
-        If an earlier operation of this process is still pending, that one may yet take effect.
+        If an earlier operation of this process has had no response, it may still take effect later.
         Raises `ProtocolError` if `sequential` has no such method.
         """
         step = self._quorate
@@ -853,7 +861,7 @@ class Protocol(Base):
         self._quorate.output("invoke", ())
 
     def deliver(self, sender: int, value: int, number: int = 1) -> None:
-        """Delivers a multicast: the `number`-th of `sender`, counted from 1."""
+        """Delivers the `number`-th message that `sender` has multicast, counted from 1."""
         step = self._quorate
         step.output("deliver", (step.process(sender), _count(number, 16), as_value(value)))
 
@@ -883,8 +891,9 @@ class Service(Protocol):
     """A process whose public methods others can call, as in `await self.store.get(key)`.
 
     A plain method is atomic. One that is an `async def` is atomic between its waits. The caller
-    gets a copy of the result, or an exception of your own class. Any other exception is a bug of
-    the service, and violates `no-exception`.
+    gets a copy of the result. If the method raises an exception whose class you have defined, the
+    caller gets that exception. Any other exception is a bug of the service, and violates
+    `no-exception`.
     """
 
     __slots__ = ()

@@ -214,7 +214,7 @@ def quorum(calls: Iterable[Awaitable], size: int | None = None) -> Awaitable:
 
     Awaiting it returns a dict from each process that has replied to its result. The other calls
     may still be executed, and their replies are ignored. A call that raises an exception does not
-    count. If too few others are left, that exception is raised.
+    count as a reply. If too few calls are then left to reach `size`, that exception is raised.
 
     For example, `replies = await q.quorum(replica.read() for replica in self.replicas)`. Raises
     `ProtocolError` if two calls go to one process, and `ValueError` if `size` cannot be reached.
@@ -233,8 +233,8 @@ def until(condition: Callable[[], Any]) -> Awaitable:
     """Waits until `condition()` is true, as in `await q.until(lambda: self.queue)`.
 
     If it is true at once, the handler does not wait. Otherwise it goes on in a later step in which
-    the condition holds. That step is weakly fair: it is taken if the condition stays true. Under
-    synchrony, and with clocks, no time passes before it.
+    the condition holds. That step is weakly fair: it is taken if the condition stays true. In a
+    synchronous network, and with clocks, that step follows without any delay.
 
     The condition may only read. If it changes, sends or chooses anything, the class is refused.
     """
@@ -272,8 +272,9 @@ def timeout(
     it may never be. With `at` in place of `ms`, it times out when the clock shows that instant.
 
     It also takes a call of your own `async def`, as in `await q.timeout(self.renew(), ms=100)`.
-    As with `asyncio.timeout`, one timer then runs over all waits inside. If it fires, the current
-    wait raises `asyncio.CancelledError`, which becomes `TimeoutError` when it leaves the function.
+    As with `asyncio.timeout`, a single timer then covers the whole function. If it fires, the
+    current wait raises `asyncio.CancelledError`, which becomes `TimeoutError` when it leaves the
+    function.
 
     Raises `ProtocolError` for something that cannot be awaited.
     """
@@ -301,8 +302,8 @@ def spawn(started: Any) -> None:
     """Starts something, and does not wait for it.
 
     A call of a service is sent, and gets no reply. A call of one's own `async def` begins in a
-    later step, and runs beside the other handlers. Under synchrony, and with clocks, no time passes
-    before it.
+    later step, and runs beside the other handlers. In a synchronous network, and with clocks, that
+    step follows without any delay.
 
     For example, `q.spawn(self.renew_lease())`. What cannot be awaited raises `ProtocolError`.
     """

@@ -31,8 +31,8 @@ class Ballot:
     """A ballot, term or epoch. `Ballot()` is smaller than every other, and is false.
 
     A handler can copy and compare ballots, and get a new one from `self.ballot_above` or
-    `self.epoch_above`. It can do nothing else with them, and even their text and hash are hidden
-    from it. So `rounds="any"` can prove a protocol for all of them.
+    `self.epoch_above`. It can do nothing else with them, and cannot learn their numbers by printing
+    or hashing them. So `rounds="any"` can prove a protocol for all of them.
 
     Arithmetic, `int(ballot)` and `Ballot(3)` raise `ProtocolError`. Outside of handlers, a ballot
     prints as its round and its process: 2.1 is the second round of p1.

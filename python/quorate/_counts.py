@@ -101,7 +101,7 @@ class Count:
     such as 0.7 raises `ProtocolError`. A typical use is `votes[value] > self.n // 2 + self.f`.
 
     Using it as an `int`, an index or a key, or multiplying two counts, raises `TypeError`. Keeping
-    it in the state raises `ProtocolError`. Its text does not show its number.
+    it in the state raises `ProtocolError`. Printing it does not show a number.
     """
 
     __slots__ = ("__constant", "__oracle", "__terms")

@@ -95,7 +95,7 @@ class Grade:
         return next(iter(refusals or failures), None)
 
     def gradescope(self) -> dict[str, Any]:
-        """Returns the content of Gradescope's `results.json`. What is refused has no score."""
+        """Returns the content of Gradescope's `results.json`. A refused solution has no score."""
         tests = []
         for test in self.tests:
             entry = {

@@ -188,8 +188,8 @@ class Instant(_NoNumber):
     """A reading of a clock, from `self.now()`.
 
     A handler can store and send it, add or subtract milliseconds, compare it, and wait until it.
-    The difference of two instants can be compared with milliseconds. Beside an instant, 0 and
-    `-math.inf` mean "long ago", and `math.inf` means "never".
+    The difference of two instants can be compared with milliseconds. In a comparison with an
+    instant, 0 and `-math.inf` mean "long ago", and `math.inf` means "never".
 
     It has no number, so `float(instant)`, `instant * 2` and `instant < 5` raise `ProtocolError`.
     To compare the clocks of two processes, `Clocks` must state a skew.
@@ -410,8 +410,9 @@ def _decimal(number: float, places: int) -> str:
 class Clocks:
     """Bounds on clocks and pauses, as in `clocks = q.Clocks(drift=0.01, pause=20)` in a class.
 
-    It is also an option of a check, which then replaces each bound that it gives. A drift or a
-    pause that is left out is 0, and a check tests whether its proof needs that.
+    You can also pass it to a check as the keyword `clocks`, which overrides only the bounds that it
+    names. A drift or a pause that is left out is 0, and a check tests whether its proof depends on
+    that.
 
     >>> print(Clocks(drift=0.01, pause=20, skew="any"))
     drift=1%,pause=20ms,skew=any
@@ -423,7 +424,8 @@ class Clocks:
     drift: float | None = None
     #: How many milliseconds after it is due a step may end, or "any".
     pause: Duration | Literal["any"] | None = None
-    #: How many milliseconds two clocks may be apart, or "any". It is needed to compare them.
+    #: How many milliseconds two clocks may be apart, or "any". Code may compare the clocks of two
+    #: processes only if this is given.
     skew: Duration | Literal["any"] | None = None
 
     def __post_init__(self) -> None:

@@ -99,7 +99,8 @@ class ModelOptions(TypedDict, total=False):
     names: str | Sequence[str]
     #: One line that says what a saved scenario shows.
     title: str
-    #: The verdict that a saved scenario expects. A function returns any verdict without raising.
+    #: The verdict that a saved scenario expects. The Python functions do not raise an exception if
+    #: the verdict is a different one.
     expect: Literal["holds", "violated", "impossible"]
 
 
@@ -122,7 +123,7 @@ class EventOptions(TypedDict, total=False):
     partition: str | Sequence[str]
     #: Pauses a process, without its noticing: `"p1@10ms..40ms"`.
     pause: str | Sequence[str]
-    #: Steps a clock, as in `"p1@20ms+5ms"`, or changes its rate, as in `"p1@20ms*1.1"`.
+    #: Makes a clock jump, as in `"p1@20ms+5ms"`, or changes its rate, as in `"p1@20ms*1.1"`.
     clock: str | Sequence[str]
     #: Gives a process a request with a value at some time: `"p1@7.5ms=1"`.
     request: str | Sequence[str]
@@ -145,7 +146,8 @@ class EventOptions(TypedDict, total=False):
     omit_receive: str | Sequence[str]
     #: Flips a bit in the state or in a message of a process: `"p2@3"`.
     flip: str | Sequence[str]
-    #: Sets the results of random choices: `"first"`, or `"p1=2,0"` for the first two of p1.
+    #: Sets the results of random choices: `"first"`, or `"p1=2,0"` to give the first two choices of
+    #: p1 the results 2 and 0.
     choices: str | Sequence[str]
     #: Sets the result of a toss of the common coin: `"2=1"`.
     coin: str | Sequence[str]
@@ -163,7 +165,8 @@ class EventOptions(TypedDict, total=False):
     crash_loss: float | str
     #: The global stabilisation time, after which links and clocks are timely: `"200ms"`.
     gst: str
-    #: Judges the run as infinite if it ends in the state that it had at this time.
+    #: A time at which a cycle begins. If the run ends in the same state that it had at this time,
+    #: it is checked as if it repeated that cycle for ever.
     cycle: str
     #: The latest time at which the run ends: `"2s"`.
     until: str
@@ -192,7 +195,8 @@ class CheckOptions(RunOptions, total=False):
     max_lies: int | Literal["any"]
     #: The largest number of log entries in a proof with `rounds="any"`.
     max_entries: int
-    #: How often other timers may overtake a running timer once the network is timely: 1 to 15.
+    #: Once the network is timely, how many times other timers may fire while a running timer waits:
+    #: 1 to 15.
     timer_ratio: int
 
     #: Whether to try a proof for every n and f. Handlers may then only count messages.
@@ -202,19 +206,22 @@ class CheckOptions(RunOptions, total=False):
     #: Replaces the exhaustive search by random and guided runs, which prove nothing. The value is
     #: a percentage of the usual work, so the verdict does not depend on the speed of the machine.
     guided: int
-    #: Does one part of a guided search: `"3/16"` is the third of sixteen.
+    #: Runs only one part of a guided search: `"3/16"` is the third of sixteen.
     shard: str
     #: How Byzantine processes behave: they send any message, or run as two correct copies.
     adversary: Literal["messages", "twins"]
-    #: Which infinite runs can violate liveness. The default is `"weak"`.
+    #: Whether an infinite run must be weakly or strongly fair to count as a violation of liveness.
+    #: The default is `"weak"`.
     fairness: Literal["weak", "strong"]
-    #: Whether random choices may be unlucky for ever, so that probability 1 is not enough.
+    #: Whether random choices may be unlucky for ever. If so, a liveness requirement that holds only
+    #: with probability 1 counts as violated.
     adversarial_coins: bool
     #: Whether any running timer may fire next, whatever its duration.
     untimed: bool
     #: Shows a fair run that stays undecided for this many steps, as in the FLP theorem.
     undecided: int
-    #: Computes the probability that all correct processes have decided, for each round up to this.
+    #: Computes the probability that all correct processes have decided, for each round up to this
+    #: number.
     probabilities: int
     #: Whether to switch off partial-order reduction.
     no_reduction: bool
@@ -248,7 +255,7 @@ class SweepOptions(RunOptions, total=False):
     check_determinism: bool
     #: Whether to show the first failing run as it was, instead of minimising it.
     no_minimise: bool
-    #: Does one part of the sweep: `"3/16"` is the third of sixteen.
+    #: Runs only one part of the sweep: `"3/16"` is the third of sixteen.
     shard: str
     #: A file for the statistics. If the file exists, the sweep continues from it.
     results: str | os.PathLike[str]
@@ -264,7 +271,8 @@ class JudgeOptions(TypedDict, total=False):
     #: The consistency model, such as `"sequential"` or `"snapshot-isolation"`. The default is
     #: linearizability for single operations, and the strongest level that holds for transactions.
     consistency: str
-    #: The type of the object, such as `"register"` or `"queue"`. By default the operations tell it.
+    #: The type of the object, such as `"register"` or `"queue"`. By default it is inferred from the
+    #: operations.
     model: str
     #: The value of the object before the first operation, or `"unknown"`. The default is empty.
     initial: Any

@@ -46,10 +46,10 @@ HANDLERS = ("start", "on_input", "on_message", "on_timer", "lies")
 def action(method: Callable[..., Any] | None = None, *, fair: bool | str = False) -> Any:
     """Marks a method of a `Protocol` as a step that a process may take by itself, at any time.
 
-    It is enabled in the states in which it would change, send or output something. If it is `fair`
-    and stays enabled, it is taken in the end. With `fair="strong"`, it is also taken if it is
-    only enabled again and again. Otherwise it may never be taken. An `async def` does not begin
-    again while it waits.
+    The action is enabled in the states in which it would change, send or output something. If it is
+    `fair` and stays enabled, it is taken in the end. With `fair="strong"`, it is also taken if it
+    becomes enabled again and again without staying enabled. An action that is not fair may never be
+    taken. While an `async def` action waits, the process does not start it a second time.
 
     Write `@q.action` or `@q.action(fair=True)` above a method that takes only `self`. Any other
     use raises `ProtocolError`.
@@ -137,8 +137,9 @@ def role(
     """Declares processes of another class, which count towards neither n nor f.
 
     Write it in the body of the checked class, as in `clients = q.role(Client, 2)`. Then
-    `self.clients` is the tuple of their names. For a `Service` without a `count`, it is the one
-    name. All classes of the protocol can read it. `broadcast` does not reach these processes.
+    `self.clients` is the tuple of their names. For a `Service` without a `count`, the attribute is
+    a single name instead of a tuple. All classes of the protocol can read that attribute.
+    `broadcast` does not reach these processes.
 
     At most `f` of them crash for good: by default none, or one if their class says
     `faults = "crash"`. They crash and restart if they have durable attributes, or with `restarts`.
@@ -199,11 +200,11 @@ class Parameter(Constant):
 
 
 def parameter(*values: Any) -> Any:
-    """Declares a constant with the values for which the protocol is right: several, or a `range`.
+    """Declares a constant, and the values (or the `range`) for which the protocol is correct.
 
     Write it in the body of the class, as in `retries = q.parameter(1, 2, 3)`, and read it as
-    `self.retries`. The first value is the default. A plain check tries the others too, and
-    `--set NAME=VALUE` picks one.
+    `self.retries`. The first value is the default. A check without options tries the others too,
+    and `--set NAME=VALUE` picks one.
 
     Raises `ProtocolError` unless there are 1 to 1,000 different ints, bools, words or `None`.
     """

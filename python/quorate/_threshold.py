@@ -40,7 +40,7 @@ class ThresholdRounds(Rounds):
     has_king: ClassVar[bool] = False
 
     def phases(self) -> Count | int:
-        """Returns the number of phases, without comparing counts."""
+        """Returns the number of phases. It may compute with counts, but not compare them."""
         return self.f + 1
 
     def messages(self, step: int) -> Iterable[Any]:
@@ -61,12 +61,12 @@ class ThresholdRounds(Rounds):
 
     @given
     def me(self) -> NoReturn:
-        """Refused: the handlers only count."""
+        """Raises an error, because the processes of such a protocol have no names."""
         self._quorate.refuse("In ThresholdRounds no process has a name. Use votes.is_king.")
 
     @given
     def last(self) -> NoReturn:
-        """Refused: the number of the last round depends on f."""
+        """Raises an error, because the number of the last round depends on f."""
         self._quorate.refuse("In ThresholdRounds, use votes.is_last.")
 
     def rounds(self) -> int:

@@ -39,8 +39,9 @@ class _SmallInt(int):
 class Process(_SmallInt):
     """The name of a process: an `int` from 0 to n - 1 that prints as p0, p1, ...
 
-    The engines can rename it, which lets them find interchangeable processes. If the process
-    is a `Service`, its methods can be called on its name: `await store.get(key)`.
+    Because names have a type of their own, Quorate can swap them to find out which processes are
+    interchangeable. If the process is a `Service`, its methods can be called on its name: `await
+    store.get(key)`.
     """
 
     __slots__ = ()

@@ -37,8 +37,8 @@ class Page:
 class Verdict:
     """The result of a check. It prints as the report, and shows its picture in a notebook.
 
-    It has no truth value, because `assert q.check(...)` would never fail. Use `proved`, `violated`
-    or `outcome`.
+    It cannot be used as a `bool`, because otherwise `assert q.check(...)` would never fail. Use
+    `proved`, `violated` or `outcome`.
     """
 
     def __init__(
@@ -82,7 +82,7 @@ class Verdict:
 
     @property
     def within_bounds(self) -> bool:
-        """Whether the proof is cut short by bounds that Quorate has chosen."""
+        """Whether the proof covers only the runs within bounds that Quorate has chosen."""
         return bool(self.json.get("within_bounds"))
 
     @property
@@ -94,9 +94,9 @@ class Verdict:
     def gaps(self) -> list[dict[str, Any]]:
         """The items of `bounds` as data.
 
-        Each has a "dimension" such as "max-timeouts", its "limit" (None for a restriction such as
-        "inputs"), whether Quorate has "chosen" it, the proved "requirements" that have it, and its
-        "text".
+        Each is a dict. "dimension" says what is bounded, such as "max-timeouts", and "limit" is the
+        bound, or None for a restriction such as "inputs". "chosen" is true if Quorate chose the
+        bound, "requirements" lists the proofs that it limits, and "text" describes it in words.
         """
         return list(self.json.get("gaps", ()))
 
@@ -119,8 +119,8 @@ class Verdict:
     def assumptions(self) -> list[dict[str, Any]]:
         """The items of `assumes` as data.
 
-        Each has a "name" such as "no-duplicates", its "text", and whether it is "needed", which
-        means that a counterexample without it is known.
+        Each is a dict with a "name" such as "no-duplicates", a description under "text", and a flag
+        "needed". That flag is true if a counterexample without the assumption is known.
         """
         return list(self.json.get("assumptions", ()))
 
@@ -145,7 +145,7 @@ class Verdict:
 
     @property
     def requirements(self) -> dict[str, str]:
-        """The outcome of each requirement, by name. That of a proved one is "holds"."""
+        """The outcome of each requirement, by name. A proved one has the outcome "holds"."""
         return {line["name"]: line["verdict"] for line in self.json["requirements"]}
 
     @property

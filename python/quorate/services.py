@@ -70,7 +70,7 @@ class KeyValueStore(_Conditional):
         self.data.pop(key, None)
 
     def compare_and_set(self, key: Any, expected: Any, value: Any) -> Any:
-        """Sets a key if it has the expected value, where `None` means none.
+        """Sets a key if it has the expected value. Expect `None` for a key without a value.
 
         After `True` the key was set. After `False` it may have been set too, unless the design
         assumes "definite-refusals".
@@ -132,8 +132,9 @@ class ObjectStore(_Conditional):
 class Lease(_Conditional):
     """A lock that expires after `duration_ms`, whether or not its holder knows.
 
-    Under asynchrony that can be at any time. With `timing = "synchronous"` it is exact. In a design
-    with clocks it is exact on the clock of this service, which may drift and pause like any other.
+    In an asynchronous model, the lease can expire at any time. With `timing = "synchronous"`, it
+    lasts exactly its duration. In a design with clocks, that duration is measured on the clock of
+    this service, which may drift and pause like any other.
     """
 
     duration_ms = 100
@@ -175,7 +176,7 @@ class FencedLease(Lease):
         self.token = 0
 
     def acquire(self) -> Any:
-        """Returns the token of the grant, which a renewal keeps, or `None` if it is refused."""
+        """Returns the fencing token, or `None` if refused. A renewal returns the same token."""
         if self.holder is None:
             self.token += 1
         return self.token if super().acquire() else None
@@ -198,9 +199,10 @@ class Queue(Service):
             self.ready.append(item)
 
     def take(self) -> Any:
-        """Returns an item that is ready, or `None` if none is. It comes back unless acknowledged.
+        """Returns an item that is ready, or `None` if there is none.
 
-        It is any such item, or the oldest if the design assumes "ordered-delivery".
+        The item may be any of those that are ready, or is the oldest if the design assumes
+        "ordered-delivery". Unless it is acknowledged, it will be delivered again.
         """
         if not self.ready:
             return None
@@ -213,13 +215,16 @@ class Queue(Service):
         return item
 
     def acknowledge(self, item: Any) -> Any:
-        """Says that an item is done, so that it is not delivered again. That may come too late."""
+        """Says that an item is done, so that it is not delivered again.
+
+        The acknowledgement may come too late, when the item has already been made ready again.
+        """
         if item in self.taken:
             self.taken.remove(item)
 
     @action(fair=True)  # type: ignore[untyped-decorator]
     def redeliver(self) -> None:
-        """The visibility timeout of the oldest item ends, although its consumer may still work."""
+        """Makes the oldest taken item ready again, although its consumer may still work on it."""
         if self.taken:
             self.put(self.taken.pop(0))
 
