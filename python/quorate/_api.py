@@ -659,9 +659,9 @@ class Protocol(Base):
     Each handler and each action may be an `async def`. At an `await`, other steps may come, and
     the process may crash.
 
-    A design can give its number of processes in its class statement, as in `class
-    Writer(q.Protocol, n=2, f=1, restarts=True)`. Its processes are then named after the class, here
-    writer0 and writer1.
+    A design can give its number of processes in its class statement, as in
+    `class Writer(q.Protocol, n=2, f=1, restarts=True)`. Its processes are then named after the
+    class, here writer0 and writer1.
 
     If there is an attribute `round`, the option `rounds` bounds it in a search. That option also
     bounds the round number of each `Ballot`, and `rounds="any"` proves the protocol for all

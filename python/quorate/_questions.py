@@ -57,10 +57,11 @@ def check(
     Args:
         protocol: A subclass of `Protocol` or `Rounds`, or the name of a built-in protocol, such as
             "paxos".
-        n: The number of processes. By default it is the one in the class statement, or else a small
-        one for which the protocol claims to be correct. f: How many of the processes may fail.
+        n: The number of processes. By default it is the one in the class statement, or else a
+            small one for which the protocol claims to be correct.
+        f: How many of the processes may fail.
         **options: The keywords of `CheckOptions`, such as `require="termination"`,
-        `max_timeouts=2`, `links="lossy"`, `budget="30s"` and `svg="run.svg"`.
+            `max_timeouts=2`, `links="lossy"`, `budget="30s"` and `svg="run.svg"`.
 
     Returns:
         The verdict, with the counterexample if there is one.
