@@ -422,7 +422,8 @@ class Clocks:
 
     #: By which fraction the rate of a clock may differ from that of true time, from 0 to 0.5.
     drift: float | None = None
-    #: How many milliseconds after it is due a step may end, or "any".
+    #: The longest time, in milliseconds, by which a pause of the process may delay a step, or "any"
+    #: for no limit. It counts from when the step is due, as when its timer expires, to its end.
     pause: Duration | Literal["any"] | None = None
     #: How many milliseconds two clocks may be apart, or "any". Code may compare the clocks of two
     #: processes only if this is given.

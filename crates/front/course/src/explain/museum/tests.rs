@@ -264,15 +264,16 @@ fn document() -> String {
     out.push_str(
         "\n## Outside the bound\n\nA protocol promises a requirement only under some conditions, \
          such as n > 3f. If those are not met, even the correct protocol can violate the \
-         requirement. Each line below names a requirement, and a command with values of n and f \
-         at which it is violated. The project's tests check these cases.\n\n",
+         requirement. Each line below has a command with such values of n and f, and the \
+         requirement that is then violated. The project's tests check these cases.\n\n",
     );
     for descriptor in descriptors() {
         let verb = if descriptor.in_rounds { "check" } else { "sweep" };
         for claim in &descriptor.claims {
             for (n, f) in claim.breaks {
                 let (name, violated) = (descriptor.name, claim.requirement);
-                let _ = writeln!(out, "- {violated}: `quorate {verb} {name} -n {n} -f {f}`");
+                let command = format!("quorate {verb} {name} -n {n} -f {f}");
+                let _ = writeln!(out, "- `{command}` finds a violation of {violated}.");
             }
         }
     }
