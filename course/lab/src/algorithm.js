@@ -17,6 +17,9 @@ const FIELD_MAX = 24;
 /** @param {Q.Question} question */
 const asksWhetherItCan = (question) => question.require?.[0]?.startsWith("never ") ?? false;
 
+/** The parts of a question that say who may fail, and how. */
+const FAULT_MODEL = /** @type {const} */ (["n", "f", "faults", "links", "max-flips", "lossy-disks"]);
+
 /** Joins names as in "a, b or c". @param {string[]} names */
 const oneOfThese = (names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" or ");
 
@@ -68,6 +71,7 @@ export class Algorithm {
   #target = element("p", { class: "target" });
   /** @type {Map<string, { item: HTMLElement, who: HTMLElement }>} */ #rules = new Map();
   /** @type {HTMLInputElement[]} */ #guesses;
+  /** @type {Q.Question} The model of the page's own run, before the student changes anything. */ #firstCheck;
   #shown = "";
   #lit = "";
 
@@ -76,8 +80,9 @@ export class Algorithm {
     this.player = player;
     this.status = status;
     this.challenge = challenge;
-    const [{ asked, algorithm }] = player.runs;
+    const [{ asked, algorithm, check }] = player.runs;
     this.first = asked.question;
+    this.#firstCheck = check;
     const isReach = asksWhetherItCan(challenge?.check ?? this.first);
     this.#guesses = ["violated", "proved"].map((value) => element("input", { type: "radio", name: "guess", value }));
     const guesses = (isReach ? ["it can", "it cannot"] : ["it breaks", "it holds"]).map((words, at) =>
@@ -326,6 +331,16 @@ export class Algorithm {
     return posed && (asksWhetherItCan(posed) || !mutant || mutant === posed.mutant) ? posed : undefined;
   }
 
+  /** Returns true if the answer to a question of the page would speak of the run on the screen. @param {Q.Question} posed */
+  #fits(posed) {
+    if (content.recorded) return true;
+    const { check } = this.player.runs[0];
+    // A single run shows what one bug does, and says nothing about other rules.
+    if (posed.method === "run" && check.mutant !== posed.mutant) return false;
+    // A proof without a traitor, for example, must not answer a student who has added one.
+    return FAULT_MODEL.every((part) => [this.#firstCheck[part], posed[part]].includes(check[part]));
+  }
+
   /** Returns the requirements that the main button attacks. If there are none, it attacks all that are promised. */
   get #attacked() {
     const [{ check, algorithm }] = this.player.runs;
@@ -336,6 +351,12 @@ export class Algorithm {
   /** Says what the student is to predict. */
   #pose() {
     const [attacked, [{ algorithm }]] = [this.#attacked, this.player.runs];
+    // With another bug, the question may name a requirement that the course has not yet reached.
+    // The picture must then say whether its run keeps that requirement.
+    const { taught, runs } = this.player;
+    if (runs[0].check.mutant !== this.first.mutant && taught)
+      this.player.taught = [...new Set([...taught, ...attacked])];
+
     const target = attacked.length > 0 ? oneOfThese(attacked) : `any requirement of ${algorithm.name}`;
     if (asksWhetherItCan({ ...this.first, require: attacked })) fill(this.#target, "Is there such a run?");
     else fill(this.#target, "Can a run violate ", element("b", {}, target), "?");
@@ -345,15 +366,16 @@ export class Algorithm {
   async #search(posed, reach) {
     await this.player.pending.catch(() => {});
     const [{ check, timeline }] = this.player.runs;
-    const [own, attacked] = reach ? [posed, reach] : [this.#posed, this.#attacked];
+    const [ofPage, attacked] = reach ? [posed, reach] : [this.#posed, this.#attacked];
+    const fitting = ofPage && this.#fits(ofPage) ? ofPage : undefined;
     const require = attacked.length > 0 ? attacked : undefined;
     const isReach = asksWhetherItCan({ ...check, require });
-    const question = own
-      ? { ...this.#with(own), require }
+    const question = fitting
+      ? { ...this.#with(fitting), require }
       : { ...check, require, budget: isReach ? BUDGET : undefined };
     const guess = this.#guesses.find((it) => it.checked)?.value;
 
-    const answer = await (own || isReach ? this.status.call("ask", question) : this.status.call("break", question));
+    const answer = await (fitting || isReach ? this.status.call("ask", question) : this.status.call("break", question));
     if (!answer) return;
     const { outcome, run } = answer;
     if (run && outcome === "violated") this.player.show(run);
@@ -369,19 +391,23 @@ export class Algorithm {
     // A proof settles a prediction only if it covers all that the page has asked about.
     const isCovered = isReach || attacked.every((name) => answer.requirements.includes(name));
     const isSettled = outcome === "violated" || (outcome === "proved" && isCovered);
-    const searched = outcome === "proved" && answer.scope.match(/\bn = (\d+)/)?.[1];
+    // The bounds of a search may have another group than the screen, for which the student may be right.
+    const [, n, f] = answer.scope.match(/\bn = (\d+) and f = (\d+)/)?.map(Number) ?? [];
+    const hasOtherSize = n !== timeline.n;
+    const hasOtherGroup = hasOtherSize || (outcome === "proved" ? f < Number(check.f) : f > Number(check.f));
+    const isRight = guess === outcome;
+    const isGraded = isSettled && (!!fitting || !hasOtherGroup || (isRight && outcome === "violated"));
     const isPosed = key(question) === key(this.challenge?.check) && outcome === this.challenge?.verdict;
     this.status.answer(
       isOverruled || (isReach && outcome === "violated") ? "" : toneOf(outcome),
       answer,
       element("strong", {}, result),
       sentence,
-      !!searched &&
-        Number(searched) !== timeline.n &&
-        ` The proof is for ${searched} processes, not the ${timeline.n} below.`,
+      outcome === "proved" && hasOtherSize && ` The proof is for ${n} processes, not the ${timeline.n} below.`,
+      outcome === "violated" && hasOtherSize && ` That run has ${n} processes, where yours had ${timeline.n}.`,
       isOverruled && ` But the run below violates ${broken.name}, which was not the question.`,
       isPosed && ` ${this.challenge?.reason}`,
-      isSettled && guess && element("mark", {}, guess === outcome ? "You were right" : "You predicted otherwise"),
+      isGraded && guess && element("mark", {}, isRight ? "You were right" : "You predicted otherwise"),
     );
     for (const it of this.#guesses) it.checked = false;
   }

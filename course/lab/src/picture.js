@@ -62,7 +62,11 @@ function chosen(frame, width) {
   if (!frame.chosen) return undefined;
   const line = (/** @type {Box} */ box, /** @type {string} */ style) =>
     framed({ ...box, width: width - 24 }, style, 12, 2);
-  if (frame.chosen.length === 0) return line(paragraph("No value is chosen yet.", width - 28, "quiet"), "panel");
+  if (frame.chosen.length === 0) {
+    const hasTraitors = frame.run.traitors.length > 0;
+    const words = `No value is chosen yet${hasTraitors ? ", if the votes of traitors are not counted" : ""}.`;
+    return line(paragraph(words, width - 28, "quiet"), "panel");
+  }
 
   const isUnknown = frame.processes.every((it) => it.decisions.length === 0);
   const lines = frame.chosen.map(({ at, label, voters }) => {

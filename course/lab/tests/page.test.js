@@ -472,6 +472,72 @@ test("a proof does not speak for a run beyond its bounds, or for a question abou
   await until(".status", /^The run below violates agreement/);
 });
 
+// The page once asked its own question, which has no such fault, and answered "Proved. You predicted otherwise".
+test("the question of a page is asked with the faults that the student has added", async () => {
+  await open("#chapter=paxos&scene=14&answer=--crash+p1@25001us/1");
+  await page.getByLabel("it breaks").click();
+  await click("Break it");
+  await until(".status", /^It breaks: the run below violates agreement, which is not promised here.*You were right/);
+
+  await open("#chapter=paxos&scene=14");
+  await change("p1", "has a twin");
+  await click("Break it");
+  await until(".status", /Details/);
+  assert.match(await text(".status"), /byzantine/);
+});
+
+test("a prediction that holds for the group on the screen is not called wrong", async () => {
+  await open("#run+phase-king+-n+5+-f+1+--mutant+at-least");
+  await page.getByLabel("it holds").click();
+  await click("Break it");
+  await until(".status", /^It breaks.*That run has 6 processes, where yours had 5\./);
+  assert.doesNotMatch(await text(".status"), /You predicted otherwise/);
+});
+
+// Two proposals are the right threshold for n = 3, so the usual search proved this wrong Ben-Or.
+test("a moved threshold is not carried over to another group", async () => {
+  await open("#run+ben-or+-n+5+-f+2+--set+decide=2");
+  await click("Break it");
+  await until(".status", /Details/);
+  assert.doesNotMatch(await text(".status"), /Proved|n = 3/);
+});
+
+test("the run that shows a bug is no answer about the correct rules", async () => {
+  await open("#chapter=chance&scene=8");
+  await click(/^3c/);
+  await choose("Restore all rules");
+  await click("Break it");
+  await until(".status", /^Not found: no random run has violated termination/);
+});
+
+test("a tally shows the votes and the threshold of the changed rule", async () => {
+  for (const [hash, tally] of [
+    ["#run+raft-core+-n+3+-f+1+--mutant+counts-twice", /votes, with duplicates/],
+    ["#run+paxos+-n+3+-f+1+--mutant+mixed-ballots", /accepted, in any ballot, by/],
+  ]) {
+    await open(hash);
+    await click("Break it");
+    await until(".status", /^It breaks/);
+    assert.match(await text(".view"), tally);
+    assert.doesNotMatch(await text(".status"), /stricter timing/);
+  }
+});
+
+test("the votes of a traitor are not counted, and the picture says so", async () => {
+  await open("#chapter=paxos&scene=2");
+  await change("p1", "has a twin");
+  await until(".view", /No value is chosen yet, if the votes of traitors are not counted/);
+});
+
+test("a disk that is never read again is no excuse, but too large an f is", async () => {
+  await open("#chapter=raft&scene=4&answer=--crash+p1@28001us/1");
+  assert.doesNotMatch(await text(".view"), /a disk keeps/);
+
+  await open("#run+ben-or+-n+3+-f+2");
+  await click("Break it");
+  await until(".view", /Not promised here.*ben-or needs n > 2f/);
+});
+
 test("a process that omits is marked, since nothing is required of it", async () => {
   await open("#run+om+-n+3+-f+1");
   await change("p1 to p2, round 2: attack", "is not received");

@@ -14,6 +14,20 @@ fn is_fault_of_a_link(kind: &EventKind) -> bool {
     matches!(kind, EventKind::Lost { cause: Link | Cut, .. } | EventKind::Duplicate { .. })
 }
 
+/// Returns true if a process restarts after its disk has lost a record. Until then the loss has no
+/// effect.
+fn reads_forgetful_disk(trace: &Trace) -> bool {
+    let mut forgetful = Vec::new();
+    for event in &trace.events {
+        match event.kind {
+            EventKind::Crash { forgotten: 1.., .. } => forgetful.push(event.process),
+            EventKind::Restart { .. } if forgetful.contains(&event.process) => return true,
+            _ => {}
+        }
+    }
+    false
+}
+
 /// Returns the assumptions of the protocol that the run of a verdict breaks, as a sentence.
 pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> Option<String> {
     let subject = verdict.subject();
@@ -37,7 +51,6 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
     };
     let is_cut = note(|note| matches!(note, Note::LastingPartition)).is_some();
     let restarts = happens(|kind| matches!(kind, EventKind::Restart { .. }));
-    let forgets = happens(|kind| matches!(kind, EventKind::Crash { forgotten: 1.., .. }));
     let is_scripted = subject.question.script.events.contains(&Event::FirstChoices(true))
         && happens(|kind| matches!(kind, EventKind::Choose { .. }));
     // Any of them may be the cause, so all that the run breaks are named.
@@ -51,10 +64,15 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
         (restarts && no_claim(&|claim| claim.restarts), "no process restarts"),
         (subject.flips > 0, "no bit flips"),
         (is_scripted && required.class.is_liveness(), "its random choices are left to chance"),
-        (forgets, "a disk keeps what was written"),
+        (reads_forgetful_disk(trace), "a disk keeps what was written"),
     ];
     let broken = Vec::from_iter(assumptions.iter().filter(|it| it.0).map(|it| it.1));
     let assumes = |what: &str| Some(format!("For this, {name} assumes that {what}."));
+    let is_outside_bound = no_claim(&|claim| (claim.within.admits)(group));
+    let needs_bound = || {
+        let bound = claims[0].within.text;
+        Some(format!("{name} needs {bound}, and here n = {} and f = {}.", group.n, group.f))
+    };
     if required.asks_if_reachable {
         None
     } else if claims.is_empty() {
@@ -65,13 +83,15 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
         assumes("no process fails")
     } else if has_failure && no_claim(&|claim| claim.faults >= subject.faults) {
         Some(format!("{name} does not tolerate {} faults.", subject.faults.name()))
-    } else if has_failure && no_claim(&|claim| (claim.within.admits)(group)) {
-        let bound = claims[0].within.text;
-        Some(format!("{name} needs {bound}, and here n = {} and f = {}.", group.n, group.f))
+    } else if has_failure && is_outside_bound {
+        needs_bound()
     } else if !broken.is_empty() {
         assumes(&broken.join(", and that "))
     } else if let Some(note) = lacks_input {
         Some(note.to_string())
+    } else if is_outside_bound {
+        // Thresholds depend on f, so too large an f can break a run in which nobody fails.
+        needs_bound()
     } else {
         let is_beyond = has_failure && !verdict.is_promised(required);
         is_beyond.then(|| format!("{name} does not claim it for these faults and links."))

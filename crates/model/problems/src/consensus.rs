@@ -237,7 +237,10 @@ fn unanimity(
         Some((p, decision)) => {
             let (value, other) = (marked_text(&value), marked_text(decision));
             let who = if end.group.processes().all(&counts) { "all" } else { "all correct" };
-            let text = format!("{who} processes proposed {value}, but {p} decided {other}");
+            let has_proposed = |q: Process| observations.inputs[q.index()].is_some();
+            let all_propose = end.group.processes().all(|q| !end.correct(q) || has_proposed(q));
+            let which = if all_propose { "" } else { " with an input" };
+            let text = format!("{who} processes{which} proposed {value}, but {p} decided {other}");
             violation(&[first, p], text)
         }
     }

@@ -466,7 +466,8 @@ impl<'e> NetworkRunner<'e> {
 
     /// Returns true if `plan`, a simpler form of `sampled`, still has the traitors and the events
     /// that the question gives. A user's protocol may rely on the order of its requests, so it can
-    /// lose only the last requests of a process.
+    /// lose only the last requests of a process. A protocol in rounds can lose none, because a
+    /// process without its input would run with the default value, which nobody has proposed.
     fn keeps_given(&self, plan: &RunPlan, sampled: &RunPlan) -> bool {
         let has_traitor = |&(who, strategy): &(Process, Strategy)| {
             plan.traitors.iter().any(|&(traitor, planned)| {
@@ -476,8 +477,11 @@ impl<'e> NetworkRunner<'e> {
         let is_trusted = self.experiment.capabilities.trusts_declarations();
         // Two pauses that touch would be one, which may be longer than the model allows.
         let joins_pauses = plan.model.clocks.is_some() && has_adjacent_pauses(plan);
+        let lacks_input =
+            self.experiment.descriptor.in_rounds && plan.requests.len() < sampled.requests.len();
         self.experiment.traitors.iter().all(has_traitor)
             && !joins_pauses
+            && !lacks_input
             && self.instance.plan_generator.scripted.are_in(plan)
             && (is_trusted || has_request_prefixes(plan, sampled))
     }

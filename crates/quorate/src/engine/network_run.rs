@@ -243,6 +243,18 @@ impl NetworkRunner<'_> {
             }
         }
 
+        // A process begins its rounds at once. Without its input it would run with the default
+        // value, and the protocol would be blamed for a decision that nobody has proposed.
+        let descriptor = &self.experiment.descriptor;
+        if descriptor.in_rounds
+            && self.experiment.timing() == Timing::Synchronous
+            && let Some(listed) = &listed_requests
+            && let Some(missing) = usual.iter().find(|request| !listed.contains(request))
+        {
+            refuse!("request" => "{} begins with all its inputs, but that of {} is late or \
+                missing: give them only with `inputs`", descriptor.name, missing.process);
+        }
+
         plan.requests = listed_requests.unwrap_or(usual);
         Ok(())
     }

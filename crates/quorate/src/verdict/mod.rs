@@ -420,7 +420,10 @@ impl Report {
         if is_about_one_size && subject.is_outside_bound() {
             notes.push(outside_bound(subject));
         }
-        if self.shown.is_some() && self.asked.timing() > descriptor.timing {
+        // The timing may matter for liveness alone, as in Paxos, and then excuses nothing else.
+        let breaks_promise =
+            self.violation().is_some_and(|broken| self.is_promised(&broken.required));
+        if self.shown.is_some() && self.asked.timing() > descriptor.timing && !breaks_promise {
             notes.push(Note::WeakerTiming { name: descriptor.name, assumed: descriptor.timing });
         }
 

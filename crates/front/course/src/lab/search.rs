@@ -138,9 +138,14 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
         quorate::ask(catalogue, &question.budget(BUDGET))
     };
     let sample = || ask(shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS));
+    // A moved threshold is a number of processes, which means something else in another group.
+    let suits_thresholds = |question: &Question| {
+        !has_moved_threshold(&experiment, &shown) || question.group == shown.group
+    };
     let known_bug = (experiment.mutant.as_ref())
         .and_then(|mutant| showing(catalogue, name, &mutant.id, attacked))
-        .filter(|known| known.subject.require.iter().all(|name| attacked.contains(name)));
+        .filter(|known| known.subject.require.iter().all(|name| attacked.contains(name)))
+        .filter(suits_thresholds);
 
     if experiment.network.is_none() {
         // Rounds need no bounds, and a run of the group on the screen is the better lesson.
@@ -166,15 +171,37 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
     let mut bounded = usual.clone().protocol(name);
     bounded.subject.mutant.clone_from(&shown.subject.mutant);
     bounded.subject.require.retain(|name| attacked.contains(name));
+    let has_further_faults = add_faults(&mut bounded, &experiment, &shown);
 
     // They may also hide the effect of other thresholds and faults. So random runs of the model on
     // the screen come first.
     if differs(&experiment, &shown, usual) || bounded.subject.require.len() < attacked.len() {
         let sampled = sample();
         let is_violated = sampled.as_ref().is_ok_and(|verdict| !verdict.violated().is_empty());
-        if is_violated || bounded.subject.require.is_empty() {
+        if is_violated || bounded.subject.require.is_empty() || !suits_thresholds(&bounded) {
             return sampled;
+        }
+        // Not every protocol can be searched with every kind of fault.
+        if has_further_faults {
+            return ask(bounded).or(sampled);
         }
     }
     ask(bounded)
+}
+
+/// Gives `bounded` each kind of fault that `shown` has beyond the model of its protocol, because a
+/// proof without a traitor says nothing about a run with one. Returns true if there is any.
+fn add_faults(bounded: &mut Question, experiment: &Experiment, shown: &Question) -> bool {
+    let before = bounded.model.clone();
+    let descriptor = &experiment.descriptor;
+
+    if experiment.faults > descriptor.faults {
+        bounded.model.faults = Some(experiment.faults);
+    }
+    if shown.model.links.is_some_and(|links| links > descriptor.links) {
+        bounded.model.links = shown.model.links;
+    }
+    bounded.model.max_flips = shown.model.max_flips;
+    bounded.model.lossy_disks = shown.model.lossy_disks;
+    bounded.model != before
 }

@@ -57,7 +57,8 @@ rules! {
 }
 
 mutants! {
-    HALF_QUORUM = "half-quorum" breaks CHOSEN, ACCEPT: "takes n/2 processes for a quorum", "";
+    HALF_QUORUM = "half-quorum" breaks CHOSEN, ACCEPT: "takes n/2 processes, rounded down, for a \
+        quorum", "";
     OWN_VALUE = "ignores-report" breaks ACCEPT: "asks all to accept its own value, whatever was \
         reported", "";
     LOWEST = "lowest-ballot" breaks ACCEPT: "takes the value of the smallest ballot reported", "";
@@ -472,7 +473,10 @@ impl Proposer {
         let (_, quorum) = quorums(cx);
         let mut voted = cx.voters(Tally::Votes(counted, value));
         voted.add_sender();
-        voted.draw(quorum, || format!("{ballot} accepted by"));
+        voted.draw(quorum, || match is_mixed {
+            true => "accepted, in any ballot, by".into(),
+            false => format!("{ballot} accepted by"),
+        });
         if !voted.has_reached(quorum) {
             return;
         }

@@ -45,7 +45,7 @@ mutants! {
         correct processes among those who sent it, and not among all", "";
     ABOVE = "above-n-minus-f" breaks KEEP: "keeps maj only if mult > n-f, which is more votes than \
         the correct processes may have", "";
-    ONE_KING = "one-king" breaks KING_SENDS: "the first king reigns in every phase", "";
+    ONE_KING = "one-king" breaks KING_SENDS: "lets the first king reign in every phase", "";
     EARLY = "one-phase-early" breaks DECIDE: "decides after f phases", "";
     NEVER_OBEYS = "never-obeys" breaks OBEY: "keeps its maj, whatever the king says", "";
     WITHOUT_OBEY = "without-5" breaks OBEY: "never takes the king's value", "";
@@ -109,7 +109,10 @@ impl ThresholdRounds for PhaseKingProcess {
             let (maj, mult) = votes.most_frequent().unwrap_or((Value::DEFAULT, 0.into()));
             view.computed("maj", || marked_text(&maj));
             view.counted("mult", &[mult]);
-            view.draw_tally("mult", Some((maj, mult)), || enough_to_keep(view));
+            // Without rule 4 there is no threshold, and a tally would show one as reached.
+            if !view.has_mutation(WITHOUT_KEEP) {
+                view.draw_tally("mult", Some((maj, mult)), || enough_to_keep(view));
+            }
             *self = Self { x: maj, sure: mult >= enough_to_keep(view) };
         } else {
             if (self.sure || view.is_king()) && !view.has_mutation(WITHOUT_KEEP) {

@@ -52,7 +52,7 @@ mutants! {
     KEEP_HARDLY = "keep-at-one-more" breaks KEEP: "keeps V only if it came n-f+1 times", "";
     EARLY = "one-phase-early" breaks DECIDE: "decides after f phases", "";
     NEVER_OBEYS = "never-obeys" breaks OBEY: "keeps its V, whatever the king says", "";
-    ONE_KING = "one-king" breaks KING_SENDS: "the first king reigns in every phase", "";
+    ONE_KING = "one-king" breaks KING_SENDS: "lets the first king reign in every phase", "";
 }
 
 /// A process's preference V in three-round Phase King: 0, 1, or 2 for undecided.

@@ -332,18 +332,27 @@ impl MinimalRaft {
         };
         votes.insert(counted.unwrap_or(from));
         let votes = votes.clone();
-        cx.draw("tally", || match active_configs(self, cx)[..] {
-            [(_, members)] => {
-                let voters = votes.iter().filter(|it| members.contains(*it));
-                Figure::voters("votes".into(), voters, members.len() / 2 + 1)
-            }
-            _ => Figure::None,
-        });
+        cx.draw("tally", || self.tally(&votes, cx));
         let is_enough = if cx.has_mutation(ONE_VOTE_FEWER) { is_nearly_quorum } else { is_quorum };
         if is_enough(self, &votes, cx) {
             cx.cite(BECOME_LEADER);
             self.become_leader(cx);
         }
+    }
+
+    /// Returns the picture of a candidate's votes. It is empty while two configurations count.
+    fn tally(&self, votes: &ProcessSet, cx: &Cx<'_>) -> Figure {
+        let [(_, members)] = active_configs(self, cx)[..] else { return Figure::None };
+        let voters = votes.iter().filter(|voter| members.contains(*voter));
+        let needed = members.len() / 2 + usize::from(!cx.has_mutation(ONE_VOTE_FEWER));
+
+        // This bug keeps a duplicate under the name of a process that has not voted, so the names
+        // would be false.
+        if cx.has_mutation(COUNTS_TWICE) {
+            let votes = voters.map(|_| "vote".into()).collect();
+            return Figure::Tally { caption: "votes, with duplicates".into(), votes, needed };
+        }
+        Figure::voters("votes".into(), voters, needed)
     }
 
     fn on_append(
