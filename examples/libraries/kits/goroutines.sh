@@ -35,8 +35,17 @@ expect '*run `go run quorate/overlay build`*' "$node" </dev/null
 
 # Timers. Each is named after its deadline, and one that is stopped is gone.
 hour='timer at/3600000.000'
-expect "timer at/250.000 250|$hour 3600000|now after 00.250|$hour 3599750|now slept 2000-01-01 01:00:00|timer at/4200000.000 600000" \
+expect "timer at/250.000 250|$hour 3600000|now after 00.250|*|$hour 3599750|now slept 2000-01-01 01:00:00|timer at/4200000.000 600000" \
     give 'call sleep 1' 'timer at/250.000' 'timer at/3600000.000'
+
+# If a node reads the clock, its time does not only jump to a timer that is far away.
+expect "*|timer at/1250.000 1000|$hour 3599750|timer at/2500.000 1250|$hour 3598750" \
+    give 'call sleep 1' 'timer at/250.000' 'timer at/1250.000'
+
+# When a timer has fired, its deadline is past, however time passes.
+as=chores-tick expect '*|now late true|now late true|*' give 'call late 1' 'timer tick'
+as=chores-clock expect 'timer at/1.000 at 1.001|now late true|timer at/2.001 at 2.002' \
+    give '!clock 0' 'call late 1' '!clock 1.001' 'timer at/1.000'
 
 # Requests. An answer counts once, and neither after the timeout nor after a restart.
 ask=('call ask 1' '!use 1' '!boot 1 2 -' 'recv 0 "ping" #1' '!use 0')
@@ -79,6 +88,12 @@ expect 'now time 03:00:00.000000001|*' give '!call nap 1' 'timer at/9000000.000'
 as=chores-clock expect 'now time 00:00:00.000000000|now time 00:00:00.000000001' \
     give '!clock 0' 'call time 1' '!use 1' '!boot 1 2 -' 'call time 2'
 
+# A node may also restart at once, so an id from the second of its boot can repeat.
+as=chores-restarts expect '*|now time 00:00:01.001000001|*' give '!schedule 2' '!boot 0 2 -' \
+    '!call time 1' 'timer at/1000.000' '!boot 0 2 value  (clock 1s)' 'call time 3'
+expect 'violated: agreement*(restart 1 at 1ms)*' "$quorate" check --node "$node epoch"
+expect 'no-violation*' "$quorate" check --node "$node epoch-stored" --guided 3
+
 # Time passes for a node that only polls, and for one with a Tick whose Describe names no timer.
 expect 'timer at/1000.000 1000|timer at/2000.000 1000|timer at/4000.000 2000|timer at/8000.000 4000|now expired yes|*' \
     give 'call poll 1' 'timer at/'{1,2,4}000.000 'call poll 2'
@@ -107,6 +122,7 @@ expect 'panic at habits.go:*: fatal error: sync: unlock of unlocked mutex' give 
 expect 'panic at habits.go:*: it calls os.Exit*' give 'call exit 1'
 expect 'error encoding/gob numbers its types*' give 'call gob 1'
 as=chores-tcp expect 'error with Links "tcp" no connection could overtake another*' give 'call gob 1'
+as=chores-restarts expect 'error * could accept a connection twice*' give 'call gob 1'
 expect 'error * still busy after 100000 switches, one of them at main.go:*' give 'call spin 1'
 expect 'error * real socket or pipe at main.go:*' give 'call socket 1'
 expect 'error * at main.go:* is shared with another node*' give '!call wait 1' '!use 1' '!boot 1 2 -' 'call wake 2'
@@ -127,6 +143,29 @@ done
 expect 'violated: agreement*' "$quorate" check --node "$node sections"
 expect 'no-violation*' "$quorate" check --node "$node sections-unswitched" --guided 1
 
+# The handlers of two messages can race, unless both are from one sender, whose order must be kept.
+expect 'violated: agreement*' "$quorate" check --node "$node handlers"
+expect 'no-violation*' "$quorate" check --node "$node handlers-apart" --guided 1
+sent=() received=() numbered=''
+for id in {1..40}; do
+    sent+=("!use 1" "call go $id") received+=("recv 1 \"$id\"") numbered+="agree number/$id $id|"
+done
+numbers="$(as=handlers give '!schedule 1' '!boot 0 2 -' '!use 1' '!boot 1 2 -' "${sent[@]}" '!use 0' "${received[@]}")"
+numbers="${numbers//task dispatch|/}"
+expect "*|$numbered" echo "$numbers|"
+
+# A message can also race with a timer, whose function then runs although the handler has stopped it.
+renewals=()
+for earlier in {1..8}; do
+    renewals+=('!schedule 1' '!boot 0 2 -')
+    for id in $(seq "$earlier"); do renewals+=("call go $id"); done
+    renewals+=('recv 0 "renew"' 'timer at/1000.000')
+done
+as=renewal expect '*now expired renewed=true*' give "${renewals[@]}"
+
+# A later write may be done before an earlier one.
+as=writes expect '*|now written 2|task write|now written 1' give 'call go 1' 'call go 2' 'task write/2' 'task write'
+
 # check_repair REQUIREMENT BUGGY REPAIRED: the bug is found, and its saved run passes after the repair.
 check_repair() {
     expect "violated: $1*" "$quorate" check --node "$node $2" --trace "$scratch/run.lines"
@@ -142,4 +181,16 @@ check_repair mutual-exclusion lease-late lease
 
 # A stream keeps its bytes in order, although its messages are lost, repeated and reordered.
 expect 'no-violation*keys `echo`*' "$quorate" check --node "$node echo" --guided 5 -v
+
+# A read may return a part of a write. A stream that has lost a message or its other end fails.
+expect 'violated: agreement*frame = *' "$quorate" check --node "$node frames"
+expect 'no-violation*converges*' "$quorate" check --node "$node subscriber" --guided 3
+
+# A stream that is only idle stays open, because each probe gets its echo.
+probe='KeepAlive probe part 2 stream #1' published='Bytes "published\n" re stream #1'
+idle=('!use 1' 'boot 1 2 -' '!use 0' 'recv 1 Open stream #1' '!use 1' "recv 0 $published"
+    'timer at/15000.000' '!use 0' "recv 1 $probe" '!use 1')
+as=subscriber expect '*|send 0 KeepAlive probe part 3 stream #1|now value published|timer *' \
+    give "${idle[@]}" 'recv 0 KeepAlive echo part 2 re stream #1' 'timer at/30000.000'
+as=subscriber expect '*|send 0 Open stream #2|now value none|timer *' give "${idle[@]}" 'timer at/30000.000'
 echo 'ok: the kit for goroutines'

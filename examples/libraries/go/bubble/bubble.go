@@ -34,9 +34,24 @@ const (
 	// stagger is the time between the first boots of two nodes. It changes each unit of a time, so
 	// that a seed or an id from the clock differs between nodes.
 	stagger = time.Second + time.Millisecond + time.Microsecond
-	// idleMin and idleMax bound the time that passes at once at a node that waits for no timer.
+	// idleMin and idleMax bound the time that passes at once at a node that watches the clock.
 	idleMin, idleMax = time.Second, 10 * time.Minute
+	// dispatch is the task that begins the work on a message, if no other event does so first.
+	dispatch = "dispatch"
 )
+
+// A schedule is the number that the search has chosen for a boot. It seeds each event, and says which
+// rare things happen. Those that cost steps, or make a counterexample longer, have few schedules.
+type schedule int
+
+// interrupts returns true if goroutines switch before locks, and reads from streams may be short.
+func (s schedule) interrupts() bool { return s%2 == 1 }
+
+// overlaps returns true if the work on a message may run together with that on the next event.
+func (s schedule) overlaps() bool { return s == 1 || s == 3 }
+
+// restartsAtOnce returns true if next to no time passes between a crash and the restart.
+func (s schedule) restartsAtOnce() bool { return s == 2 || s == 4 }
 
 // origin is the time at which the clock of p0 starts.
 var origin = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
@@ -63,7 +78,7 @@ type Library[M, D any] struct {
 	Restarts, Joins bool
 
 	// Clock and Tick say how time passes. With neither, the kit names each timer of the library, and
-	// a node's clock moves when one fires, or in growing steps if the node waits for none.
+	// a node's clock moves when one fires, or in growing steps while the next one is far away.
 	//
 	// With Clock, each event sets the clock of its node, as a lock or a lease needs.
 	Clock bool
@@ -75,6 +90,10 @@ type Library[M, D any] struct {
 	// NoSwitchAtLocks lets each goroutine run until it blocks. Otherwise half of the schedules also
 	// switch before a lock, which a run cannot repeat if the lock guards a cache of the whole process.
 	NoSwitchAtLocks bool
+	// NoOverlap lets the work on each message begin in the step that delivers it. Otherwise it may
+	// begin later, together with the next event, which adds to the delay that --timing synchronous
+	// is meant to bound.
+	NoOverlap bool
 
 	// Label returns the text of a message. Its first word is its kind, and no other message has that
 	// text. The default is node.Text.
@@ -159,6 +178,7 @@ type scheduler interface {
 	HasNumberedType() bool
 	SetNow(now int64)
 	Deadlines(deadlines []int64) []int64
+	Start(f func())
 	Run(f func(), switchesMax int) (failure string, panicValue any, stack []uintptr)
 	Destroy()
 }
@@ -181,9 +201,9 @@ func newScheduler() (scheduler, error) {
 // stream from before a crash apart from the new ones.
 type storage[D any] struct {
 	restarts int
-	// The first full hour that the node's clock has not reached, counted from its first boot.
-	hour int
-	disk D
+	// When the node restarts, counted on its clock from its first boot. It is later than the crash.
+	restartsAfter time.Duration
+	disk          D
 }
 
 // A Host is all that lies outside one node: its network, its disk, and the answer to the present
@@ -196,10 +216,10 @@ type Host[M, D any] struct {
 	out       *node.Out[packet[M], storage[D]]
 	node      Node[M, D]
 	scheduler scheduler
-	schedule  int
+	schedule  schedule
 	restarts  int
-	// The events since the boot, and the packets that were sent in them.
-	events, sent int
+	// The events since the boot, the packets that were sent in them, and how often timers have fired.
+	events, sent, firings int
 	// What the clock showed at the boot, unless the library has a Clock, and what it shows now.
 	start, now time.Time
 	deadlines  []int64
@@ -210,15 +230,23 @@ type Host[M, D any] struct {
 	serials  map[int]int
 	requests map[exchange]chan M
 	streams  streams[M, D]
-	// The goroutines that wait for each task, in order.
-	tasks map[string][]chan struct{}
+	// The goroutine that waits for each task.
+	tasks map[string]chan struct{}
+	// The message, if any, that has arrived and waits for the next event.
+	arrived *arrival[M]
+}
+
+type arrival[M any] struct {
+	from   int
+	packet packet[M]
 }
 
 func newHost[M, D any](library *Library[M, D], out *node.Out[packet[M], storage[D]], me, n int) *Host[M, D] {
 	scheduler, _ := newScheduler()
 	return &Host[M, D]{
-		Me: me, N: n, library: library, out: out, scheduler: scheduler, schedule: out.Schedule(), start: origin, now: origin,
-		serials: map[int]int{}, requests: map[exchange]chan M{}, tasks: map[string][]chan struct{}{},
+		Me: me, N: n, library: library, out: out, scheduler: scheduler,
+		schedule: schedule(out.Schedule()), start: origin, now: origin,
+		serials: map[int]int{}, requests: map[exchange]chan M{}, tasks: map[string]chan struct{}{},
 	}
 }
 
@@ -250,25 +278,49 @@ func (h *Host[M, D]) HoldsUntil(key string, until time.Time) {
 func (h *Host[M, D]) Unsynced(text string, disk D) { h.out.Unsynced(h.storage(text, disk)) }
 
 // Await blocks until the search does the task with this name, which is one word. That is usually at
-// once, and sometimes very late, as for a write to a slow disk.
+// once, and sometimes very late, as for a write to a slow disk. Goroutines that wait at the same time
+// may go on in any order, so each has a task of its own: write, write/2 and so on.
 func (h *Host[M, D]) Await(task string) {
+	name := task
+	for number := 2; h.tasks[name] != nil || name == dispatch; number++ {
+		name = task + "/" + strconv.Itoa(number)
+	}
+
 	done := make(chan struct{})
-	h.tasks[task] = append(h.tasks[task], done)
+	h.tasks[name] = done
 	<-done
 }
 
+// storage adds to a disk what the kit must know after a crash. The text must tell all of that.
 func (h *Host[M, D]) storage(text string, disk D) (string, storage[D]) {
-	if h.restarts > 0 {
+	isNamed := text != ""
+	if h.restarts > 0 && h.library.Clock {
 		text = fmt.Sprintf("%s (restart %d)", text, h.restarts)
+	} else if h.restarts > 0 {
+		// A counterexample shows in no other place how long the node was down.
+		text = fmt.Sprintf("%s (restart %d at %s)", text, h.restarts, h.start.Sub(h.firstStart()))
+	}
+	if h.library.Clock || !isNamed {
+		return text, storage[D]{h.restarts, 0, disk}
 	}
 
-	// The clock is no part of the library's disk, so the text changes only once in an hour.
+	// A restart at once needs the time of the crash, so each timer then looks like a write. That is
+	// worthwhile only if the library can tell how long it was down.
+	elapsed := h.now.Sub(h.firstStart())
+	if h.schedule.restartsAtOnce() && h.library.Restarts && h.scheduler.WatchesClock() {
+		// The restart must also be later than the nanoseconds by which time.Now is ahead.
+		elapsed = elapsed.Round(time.Millisecond)
+		text = fmt.Sprintf("%s (clock %s)", text, elapsed)
+		return text, storage[D]{h.restarts, elapsed + time.Millisecond, disk}
+	}
+
+	// Otherwise the node restarts at a full hour, so the text changes only once in an hour.
 	hour := h.restarts + 1
-	if reached := int(h.now.Sub(h.firstStart()) / time.Hour); !h.library.Clock && reached >= hour && text != "" {
+	if reached := int(elapsed / time.Hour); reached >= hour {
 		hour = reached + 1
 		text = fmt.Sprintf("%s (hour %d)", text, reached)
 	}
-	return text, storage[D]{h.restarts, hour, disk}
+	return text, storage[D]{h.restarts, time.Duration(hour) * time.Hour, disk}
 }
 
 func (h *Host[M, D]) firstStart() time.Time { return origin.Add(time.Duration(h.Me) * stagger) }
@@ -278,12 +330,12 @@ func sinceOrigin(at time.Time) time.Time { return time.Unix(0, 0).Add(at.Sub(ori
 
 func (h *Host[M, D]) boot(stored *storage[D]) events[M, D] {
 	var disk *D
-	hour := 0
+	var elapsed time.Duration
 	if stored != nil {
-		h.restarts, hour, disk = stored.restarts+1, stored.hour, &stored.disk
+		h.restarts, elapsed, disk = stored.restarts+1, stored.restartsAfter, &stored.disk
 	}
 	if !h.library.Clock {
-		h.start = h.firstStart().Add(time.Duration(hour) * time.Hour)
+		h.start = h.firstStart().Add(elapsed)
 		h.setNow(h.start)
 	}
 
@@ -302,16 +354,24 @@ func (h *Host[M, D]) step(work func()) {
 		h.setNow(origin.Add(h.out.Now().Sub(time.Unix(0, 0))))
 		h.scheduler.SetLead(int64(min(h.restarts, 14)*64 + h.Me%64))
 	} else {
-		h.scheduler.SetLead(int64(h.events))
+		h.scheduler.SetLead(int64(h.events + h.firings))
 	}
 	h.hasNamedTimer = false
 
 	// Each event has its own seeds, so it does not matter what Describe has drawn since the last.
 	h.events++
 	seed := uint64(h.events)<<32 | uint64(h.restarts)<<16 | uint64(h.Me)<<8 | uint64(h.schedule)
-	h.scheduler.Seed(seed, seed, h.schedule%2 == 1 && !h.library.NoSwitchAtLocks)
+	h.scheduler.Seed(seed, seed, h.schedule.interrupts() && !h.library.NoSwitchAtLocks)
 
-	work()
+	if arrived := h.arrived; arrived == nil {
+		work()
+	} else {
+		// The message's goroutine competes with those that the event starts or wakes, if there are any.
+		h.arrived = nil
+		h.scheduler.Start(func() { h.receive(arrived.from, arrived.packet) })
+		work()
+		h.run(func() {})
+	}
 	h.flushStreams()
 }
 
@@ -382,6 +442,13 @@ func (h *Host[M, D]) passUntil(end time.Time) {
 			panic(node.Error(fmt.Sprintf("%d timers of p%d have fired in one step: configure longer intervals", fired, h.Me)))
 		}
 		h.setNow(time.Unix(0, timers[0]))
+
+		// A real timer is never exactly on time, and code such as time.Now().After(deadline) relies
+		// on that. With a Clock, sayTimers asks for the event a little later.
+		if !h.library.Clock {
+			h.scheduler.SetLead(int64(h.events + h.firings))
+			h.firings++
+		}
 		h.run(nil)
 	}
 	h.setNow(end)
@@ -391,6 +458,18 @@ func (h *Host[M, D]) passUntil(end time.Time) {
 type events[M, D any] struct{ *Host[M, D] }
 
 func (h events[M, D]) Receive(from int, packet packet[M]) {
+	// A step ends when all goroutines are blocked, so two events can race only if they share a step.
+	// To hold a message back is only to delay it. A call is never held back, because a read must
+	// begin in the step of its call.
+	if h.arrived == nil && h.schedule.overlaps() && !h.library.NoOverlap {
+		h.step(func() { h.arrived = &arrival[M]{from, packet} })
+		return
+	}
+
+	// The kit cannot tell whether --links keeps the messages of one sender in order, so it does.
+	if h.arrived != nil && h.arrived.from == from {
+		h.step(func() {})
+	}
 	h.step(func() { h.run(func() { h.receive(from, packet) }) })
 }
 
@@ -399,10 +478,13 @@ func (h events[M, D]) Call(name string, member, id int) {
 }
 
 func (h events[M, D]) Task(name string) {
-	done := h.tasks[name][0]
-	if h.tasks[name] = h.tasks[name][1:]; len(h.tasks[name]) == 0 {
-		delete(h.tasks, name)
+	if name == dispatch {
+		h.step(func() {})
+		return
 	}
+
+	done := h.tasks[name]
+	delete(h.tasks, name)
 	h.step(func() { h.run(func() { close(done) }) })
 }
 
@@ -439,6 +521,9 @@ func (h events[M, D]) Describe() (string, storage[D]) {
 	for task := range h.tasks {
 		h.Say("task %s", task)
 	}
+	if h.arrived != nil {
+		h.Say("task %s", dispatch)
+	}
 	if h.library.Tick == 0 {
 		h.sayTimers()
 	} else if !h.hasNamedTimer && (len(h.timers()) > 0 || h.scheduler.WatchesClock()) {
@@ -454,8 +539,12 @@ func (h *Host[M, D]) sayTimers() {
 	deadlines := slices.DeleteFunc(h.timers(), func(deadline int64) bool { return deadline > horizon })
 
 	// Time must also pass for a library that only polls a timer, or compares time.Now with a deadline.
-	if len(deadlines) == 0 && !h.library.Clock && h.scheduler.WatchesClock() {
-		deadlines = append(deadlines, h.now.Add(min(max(h.now.Sub(h.start), idleMin), idleMax)).UnixNano())
+	// A timer that is far away does not do, because it would skip all that can happen before it.
+	if !h.library.Clock && h.scheduler.WatchesClock() {
+		idle := h.now.Add(min(max(h.now.Sub(h.start), idleMin), idleMax)).UnixNano()
+		if len(deadlines) == 0 || idle < deadlines[0] {
+			deadlines = slices.Insert(deadlines, 0, idle)
+		}
 	}
 
 	previous := int64(-1)
@@ -469,7 +558,7 @@ func (h *Host[M, D]) sayTimers() {
 
 		name := fmt.Sprintf("at/%d.%03d", microseconds/1000, microseconds%1000)
 		if h.library.Clock {
-			h.out.TimerAt(name, sinceOrigin(due))
+			h.out.TimerAt(name, sinceOrigin(due).Add(time.Microsecond))
 		} else {
 			h.Say("timer %s %d", name, max(1, due.Sub(h.now).Milliseconds()))
 		}

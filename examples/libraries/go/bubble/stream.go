@@ -3,14 +3,19 @@ package bubble
 import (
 	"fmt"
 	"io"
+	"math/rand"
 	"net"
 	"net/netip"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"quorate/node"
 )
+
+// keepAlive is the time between two probes of a stream, as for a connection from package net.
+const keepAlive = 15 * time.Second
 
 // Address returns the address of a node, for a library that wants one: 10.0.0.1:7000 for p0.
 func Address(node int) netip.AddrPort {
@@ -32,13 +37,17 @@ func NodeAt(address string) (int, error) {
 
 // Dial opens a stream to a node, and returns at once. All that one step writes to the stream
 // travels as one message, and the bytes arrive in order. If a message is lost, or the other node
-// crashes, the stream stays silent until a deadline passes, as a broken connection does.
+// crashes, the stream is silent, and fails with ECONNRESET once a probe has gone unanswered.
 //
 // The library's Links must reorder messages, because one connection may overtake another.
 func (h *Host[M, D]) Dial(to int) net.Conn {
 	if links := h.library.Links; links == "tcp" || strings.Contains(links, "fifo") {
 		panic(node.Error(fmt.Sprintf(`with Links %q no connection could overtake another, as real ones do: `+
 			`Dial needs "lossy no-duplicates" or "reliable", and each stream still keeps its bytes in order`, links)))
+	}
+	if h.library.Links == "lossy" && h.library.Restarts {
+		panic(node.Error(`with Links "lossy" a node that restarts could accept a connection twice, ` +
+			`which TCP prevents: Dial needs "lossy no-duplicates" or "reliable"`))
 	}
 	return h.openStream(streamKey{to, h.newExchange(to), fromDialler})
 }
@@ -68,7 +77,12 @@ type segment struct {
 	number int
 	data   string
 	isLast bool
+	signals
 }
+
+// The signals of a segment test the stream. They keep their place among the bytes, so a probe gets
+// its echo only if nothing was lost in either direction.
+type signals struct{ isProbe, isEcho bool }
 
 func (s segment) label(labelBytes func([]byte) string) string {
 	label := "Open"
@@ -76,10 +90,18 @@ func (s segment) label(labelBytes func([]byte) string) string {
 		label = labelBytes([]byte(s.data))
 	} else if s.isLast {
 		label = "Close"
+	} else if s.signals != (signals{}) {
+		label = "KeepAlive"
 	}
 
 	if s.data != "" && s.isLast {
 		label += " and close"
+	}
+	if s.isProbe {
+		label += " probe"
+	}
+	if s.isEcho {
+		label += " echo"
 	}
 	if s.number > 0 {
 		label += fmt.Sprint(" part ", s.number+1)
@@ -94,6 +116,7 @@ type stream[M, D any] struct {
 
 	// What the present step has written, and the number of segments that were sent before.
 	written     []byte
+	signals     signals
 	sent        int
 	isUnflushed bool
 	isClosed    bool
@@ -103,6 +126,11 @@ type stream[M, D any] struct {
 	received int
 	unread   []byte
 	hasEnded bool
+
+	// The timer for the next probe, and whether the last one still lacks its echo.
+	prober     *time.Timer
+	awaitsEcho bool
+	isBroken   bool
 
 	readDeadline, writeDeadline time.Time
 	// It is closed and replaced whenever a blocked Read must look again.
@@ -122,6 +150,7 @@ func (h *Host[M, D]) openStream(key streamKey) *stream[M, D] {
 	}
 	s := &stream[M, D]{host: h, key: key, early: map[int]segment{}, changed: make(chan struct{})}
 	h.streams.known[key] = s
+	s.prober = time.AfterFunc(keepAlive, s.probe)
 
 	// The other node must learn of the stream, even if that node is the one to speak first.
 	if key.kind == fromDialler {
@@ -148,7 +177,7 @@ func (h *Host[M, D]) receiveSegment(from int, got packet[M]) {
 	for next, isThere := s.early[s.received]; isThere; next, isThere = s.early[s.received] {
 		delete(s.early, s.received)
 		s.received++
-		s.unread, s.hasEnded = append(s.unread, next.data...), next.isLast
+		s.take(next)
 	}
 	s.notify()
 
@@ -157,10 +186,45 @@ func (h *Host[M, D]) receiveSegment(from int, got packet[M]) {
 	}
 }
 
+// take handles the segment that is next in order.
+func (s *stream[M, D]) take(next segment) {
+	if s.isClosed || s.isBroken {
+		return
+	}
+
+	s.unread, s.hasEnded = append(s.unread, next.data...), next.isLast
+	if next.isEcho {
+		s.awaitsEcho = false
+	}
+	if next.isProbe && !s.hasEnded {
+		s.signals.isEcho = true
+		s.flushLater()
+	}
+}
+
+// probe tests the stream, or breaks it if the last test has failed. Real connections deliver or
+// fail, so a library that waits without a deadline must not be left waiting for ever.
+func (s *stream[M, D]) probe() {
+	// The timer may have fired just before Close stopped it.
+	if s.isClosed {
+		return
+	}
+	if s.awaitsEcho {
+		s.isBroken = true
+		s.notify()
+		return
+	}
+
+	s.awaitsEcho, s.signals.isProbe = true, true
+	s.flushLater()
+	s.prober.Reset(keepAlive)
+}
+
 func (h *Host[M, D]) flushStreams() {
 	for _, s := range h.streams.unflushed {
-		h.send(s.key.peer, packet[M]{kind: s.key.kind, exchange: s.key.exchange, segment: segment{s.sent, string(s.written), s.isClosed}})
-		s.written, s.isUnflushed = nil, false
+		next := segment{s.sent, string(s.written), s.isClosed, s.signals}
+		h.send(s.key.peer, packet[M]{kind: s.key.kind, exchange: s.key.exchange, segment: next})
+		s.written, s.signals, s.isUnflushed = nil, signals{}, false
 		s.sent++
 	}
 	h.streams.unflushed = nil
@@ -188,11 +252,13 @@ func (s *stream[M, D]) Read(into []byte) (int, error) {
 		case hasPassed(s.readDeadline):
 			return 0, os.ErrDeadlineExceeded
 		case len(s.unread) > 0 || len(into) == 0:
-			count := copy(into, s.unread)
+			count := copy(into, s.unread[:s.readable(len(into))])
 			s.unread = s.unread[count:]
 			return count, nil
 		case s.hasEnded:
 			return 0, io.EOF
+		case s.isBroken:
+			return 0, s.reset("read")
 		}
 
 		var timeout <-chan time.Time
@@ -206,12 +272,28 @@ func (s *stream[M, D]) Read(into []byte) (int, error) {
 	}
 }
 
+// readable returns how many bytes a Read gets. A connection keeps no borders between writes, so in
+// some schedules that may be only a part of what has arrived.
+func (s *stream[M, D]) readable(room int) int {
+	count := min(room, len(s.unread))
+	if count > 1 && s.host.schedule.interrupts() && rand.Intn(2) == 0 {
+		return 1 + rand.Intn(count-1)
+	}
+	return count
+}
+
+func (s *stream[M, D]) reset(operation string) error {
+	return &net.OpError{Op: operation, Net: "tcp", Addr: s.RemoteAddr(), Err: syscall.ECONNRESET}
+}
+
 // Write never blocks, as if the buffers of the connection had no limit.
 func (s *stream[M, D]) Write(data []byte) (int, error) {
 	if s.isClosed {
 		return 0, net.ErrClosed
 	} else if hasPassed(s.writeDeadline) {
 		return 0, os.ErrDeadlineExceeded
+	} else if s.isBroken {
+		return 0, s.reset("write")
 	}
 
 	if len(data) > 0 {
@@ -226,10 +308,12 @@ func (s *stream[M, D]) Close() error {
 		return net.ErrClosed
 	}
 	s.isClosed = true
+	s.prober.Stop()
 	s.notify()
 
-	// If the other end has closed, nobody is left to read the news.
-	if !s.hasEnded {
+	// If the other end has closed, nobody is left to read the news. The end of a broken stream is no
+	// orderly one, so the other node must not see it as such.
+	if !s.hasEnded && !s.isBroken {
 		s.flushLater()
 	}
 	return nil

@@ -76,6 +76,13 @@ func habits(h *host, m *member) map[string]func() {
 		"order": func() { h.Say("now order %s", m.disk) },
 		"time":  func() { h.Say("now time %s", time.Now().UTC().Format("15:04:05.000000000")) },
 		"nap":   func() { time.Sleep(150 * time.Minute) },
+		"late": func() {
+			for i := 0; i < 2; i++ {
+				deadline := time.Now().Add(time.Millisecond)
+				time.Sleep(time.Millisecond)
+				h.Say("now late %t", time.Now().After(deadline))
+			}
+		},
 		"poll": func() {
 			if poller == nil {
 				poller = time.NewTimer(3 * time.Second)

@@ -223,8 +223,9 @@ func main() {
 	}
 
 	library := bubble.Library[string, string]{
-		Name: name, Links: "lossy", Restarts: name == "counter", Clock: name == "lease" || variant == "clock",
-		NoSwitchAtLocks: variant == "unswitched",
+		Name: name, Links: "lossy", Clock: name == "lease" || variant == "clock",
+		Restarts:        name == "counter" || name == "epoch" || variant == "restarts",
+		NoSwitchAtLocks: variant == "unswitched", NoOverlap: variant == "apart",
 		Boot: func(h *host, disk *string) bubble.Node[string, string] {
 			m := new(member)
 			if disk != nil {
@@ -237,8 +238,20 @@ func main() {
 				m.call = func(_ string, id int) { sections(h, id) }
 			case "counter":
 				counter(h, m, variant == "locked")
+			case "handlers":
+				handlers(h, m)
+			case "epoch":
+				epoch(h, m, variant == "stored")
+			case "subscriber":
+				subscriber(h, m)
 			case "echo":
 				echo(h, m)
+			case "renewal":
+				renewal(h, m)
+			case "writes":
+				m.call = func(_ string, id int) { h.Await("write"); h.Say("now written %d", id) }
+			case "frames":
+				frames(h, m)
 			case "lease":
 				lease(h, m, variant == "late")
 			default:

@@ -149,27 +149,36 @@ func (b *nodeBubble) Deadlines(deadlines []int64) []int64 {
 	return deadlines
 }
 
+// Start makes f a goroutine of the bubble. It runs in the next call of Run, beside that call's work.
+func (b *nodeBubble) Start(f func()) {
+	gp, pc := getg(), sys.GetCallerPC()
+	systemstack(func() {
+		gp.bubble = &b.synctestBubble
+		code := *(**funcval)(unsafe.Pointer(&f))
+		b.runnable.pushBack(newproc1(code, gp, pc, false, waitReasonZero))
+		gp.bubble = nil
+	})
+}
+
 // Run starts f as a goroutine of the bubble, or fires the timers that are due if f is nil. It
 // returns when all goroutines of the bubble are blocked, or with a failure: "panic", "busy" after
 // switchesMax switches, "socket" or "shared". A failure comes with the calls of a goroutine.
 func (b *nodeBubble) Run(f func(), switchesMax int) (failure string, panicValue any, stack []uintptr) {
 	if b.failure == "" {
-		gp, pc := getg(), sys.GetCallerPC()
+		gp := getg()
 		b.caller.set(gp)
 		b.switchesLeft = switchesMax
 
-		systemstack(func() {
-			if f == nil {
+		if f != nil {
+			b.Start(f)
+		} else {
+			systemstack(func() {
 				// A timer's function must not take the caller for the goroutine that runs it.
 				gp.m.curg = nil
 				b.timers.check(b.now, &b.synctestBubble)
 				gp.m.curg = gp
-				return
-			}
-			gp.bubble = &b.synctestBubble
-			b.runnable.pushBack(newproc1(*(**funcval)(unsafe.Pointer(&f)), gp, pc, false, waitReasonZero))
-			gp.bubble = nil
-		})
+			})
+		}
 		if !b.runnable.empty() {
 			gopark(bubbleBegin, unsafe.Pointer(b), waitReasonSynctestWait, traceBlockSynctest, 0)
 		}
