@@ -35,7 +35,9 @@ expect '*run `go run quorate/overlay build`*' "$node" </dev/null
 
 # Timers. Each is named after its deadline, and one that is stopped is gone.
 hour='timer at/3600000.000'
-expect "timer at/250.000 250|$hour 3600000|now after 00.250|*|$hour 3599750|now slept 2000-01-01 01:00:00|timer at/4200000.000 600000" \
+slept='now slept 2000-01-01 01:00:00|timer at/4200000.000 600000'
+woken="now after 00.250|timer at/1250.000 1000|$hour 3599750"
+expect "timer at/250.000 250|$hour 3600000|$woken|$slept" \
     give 'call sleep 1' 'timer at/250.000' 'timer at/3600000.000'
 
 # If a node reads the clock, its time does not only jump to a timer that is far away.
@@ -150,11 +152,12 @@ sent=() received=() numbered=''
 for id in {1..40}; do
     sent+=("!use 1" "call go $id") received+=("recv 1 \"$id\"") numbered+="agree number/$id $id|"
 done
-numbers="$(as=handlers give '!schedule 1' '!boot 0 2 -' '!use 1' '!boot 1 2 -' "${sent[@]}" '!use 0' "${received[@]}")"
+boots=('!schedule 1' '!boot 0 2 -' '!use 1' '!boot 1 2 -')
+numbers="$(as=handlers give "${boots[@]}" "${sent[@]}" '!use 0' "${received[@]}")"
 numbers="${numbers//task dispatch|/}"
 expect "*|$numbered" echo "$numbers|"
 
-# A message can also race with a timer, whose function then runs although the handler has stopped it.
+# A message can also race with a timer, whose function then runs although it was stopped.
 renewals=()
 for earlier in {1..8}; do
     renewals+=('!schedule 1' '!boot 0 2 -')
@@ -164,7 +167,8 @@ done
 as=renewal expect '*now expired renewed=true*' give "${renewals[@]}"
 
 # A later write may be done before an earlier one.
-as=writes expect '*|now written 2|task write|now written 1' give 'call go 1' 'call go 2' 'task write/2' 'task write'
+as=writes expect '*|now written 2|task write|now written 1' \
+    give 'call go 1' 'call go 2' 'task write/2' 'task write'
 
 # check_repair REQUIREMENT BUGGY REPAIRED: the bug is found, and its saved run passes after the repair.
 check_repair() {
@@ -192,5 +196,6 @@ idle=('!use 1' 'boot 1 2 -' '!use 0' 'recv 1 Open stream #1' '!use 1' "recv 0 $p
     'timer at/15000.000' '!use 0' "recv 1 $probe" '!use 1')
 as=subscriber expect '*|send 0 KeepAlive probe part 3 stream #1|now value published|timer *' \
     give "${idle[@]}" 'recv 0 KeepAlive echo part 2 re stream #1' 'timer at/30000.000'
-as=subscriber expect '*|send 0 Open stream #2|now value none|timer *' give "${idle[@]}" 'timer at/30000.000'
+as=subscriber expect '*|send 0 Open stream #2|now value none|timer *' \
+    give "${idle[@]}" 'timer at/30000.000'
 echo 'ok: the kit for goroutines'

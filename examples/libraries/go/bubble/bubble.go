@@ -40,8 +40,8 @@ const (
 	dispatch = "dispatch"
 )
 
-// A schedule is the number that the search has chosen for a boot. It seeds each event, and says which
-// rare things happen. Those that cost steps, or make a counterexample longer, have few schedules.
+// A schedule is the number that the search has chosen for a boot. It seeds each event, and says
+// which rare things happen. Those that cost steps or lengthen a counterexample have few schedules.
 type schedule int
 
 // interrupts returns true if goroutines switch before locks, and reads from streams may be short.
@@ -218,7 +218,7 @@ type Host[M, D any] struct {
 	scheduler scheduler
 	schedule  schedule
 	restarts  int
-	// The events since the boot, the packets that were sent in them, and how often timers have fired.
+	// The events since the boot, the packets sent in them, and how often timers have fired.
 	events, sent, firings int
 	// What the clock showed at the boot, unless the library has a Clock, and what it shows now.
 	start, now time.Time
@@ -278,8 +278,8 @@ func (h *Host[M, D]) HoldsUntil(key string, until time.Time) {
 func (h *Host[M, D]) Unsynced(text string, disk D) { h.out.Unsynced(h.storage(text, disk)) }
 
 // Await blocks until the search does the task with this name, which is one word. That is usually at
-// once, and sometimes very late, as for a write to a slow disk. Goroutines that wait at the same time
-// may go on in any order, so each has a task of its own: write, write/2 and so on.
+// once, and sometimes very late, as for a write to a slow disk. Goroutines that wait together may go
+// on in any order, so each has a task of its own: write, write/2 and so on.
 func (h *Host[M, D]) Await(task string) {
 	name := task
 	for number := 2; h.tasks[name] != nil || name == dispatch; number++ {
@@ -366,7 +366,7 @@ func (h *Host[M, D]) step(work func()) {
 	if arrived := h.arrived; arrived == nil {
 		work()
 	} else {
-		// The message's goroutine competes with those that the event starts or wakes, if there are any.
+		// The message's goroutine competes with any that the event starts or wakes.
 		h.arrived = nil
 		h.scheduler.Start(func() { h.receive(arrived.from, arrived.packet) })
 		work()
@@ -458,7 +458,7 @@ func (h *Host[M, D]) passUntil(end time.Time) {
 type events[M, D any] struct{ *Host[M, D] }
 
 func (h events[M, D]) Receive(from int, packet packet[M]) {
-	// A step ends when all goroutines are blocked, so two events can race only if they share a step.
+	// A step ends when all goroutines are blocked, so two events race only if they share a step.
 	// To hold a message back is only to delay it. A call is never held back, because a read must
 	// begin in the step of its call.
 	if h.arrived == nil && h.schedule.overlaps() && !h.library.NoOverlap {

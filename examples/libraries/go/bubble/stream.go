@@ -46,8 +46,8 @@ func (h *Host[M, D]) Dial(to int) net.Conn {
 			`Dial needs "lossy no-duplicates" or "reliable", and each stream still keeps its bytes in order`, links)))
 	}
 	if h.library.Links == "lossy" && h.library.Restarts {
-		panic(node.Error(`with Links "lossy" a node that restarts could accept a connection twice, ` +
-			`which TCP prevents: Dial needs "lossy no-duplicates" or "reliable"`))
+		panic(node.Error(`with Links "lossy" a node that restarts could accept a connection ` +
+			`twice, which TCP prevents: Dial needs "lossy no-duplicates" or "reliable"`))
 	}
 	return h.openStream(streamKey{to, h.newExchange(to), fromDialler})
 }
@@ -311,8 +311,8 @@ func (s *stream[M, D]) Close() error {
 	s.prober.Stop()
 	s.notify()
 
-	// If the other end has closed, nobody is left to read the news. The end of a broken stream is no
-	// orderly one, so the other node must not see it as such.
+	// If the other end has closed, nobody is left to read the news. The end of a broken stream is
+	// no orderly one, so the other node must not see it as such.
 	if !s.hasEnded && !s.isBroken {
 		s.flushLater()
 	}

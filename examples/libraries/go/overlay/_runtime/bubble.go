@@ -149,7 +149,7 @@ func (b *nodeBubble) Deadlines(deadlines []int64) []int64 {
 	return deadlines
 }
 
-// Start makes f a goroutine of the bubble. It runs in the next call of Run, beside that call's work.
+// Start makes f a goroutine of the bubble. It runs in the next Run, beside that call's work.
 func (b *nodeBubble) Start(f func()) {
 	gp, pc := getg(), sys.GetCallerPC()
 	systemstack(func() {
