@@ -82,6 +82,9 @@ const SWEEP_RUNS: u64 = 200;
 /// The calls at each node in a search of every run, and in simulated runs, unless others are given.
 const FEW_CALLS: &str = "3";
 
+/// The task with which an adapter that has schedules begins to handle a message that it has kept.
+const DISPATCH: &str = "dispatch";
+
 /// The keys that are refused for a library, because they need to look into states or messages, or
 /// to know the problem.
 const REFUSED: [&str; 15] = [
@@ -324,6 +327,14 @@ impl Adapter {
             asked.question.subject.set.get("rounds").and_then(|last| last.parse().ok());
         let coverage = session.coverage(last_round.unwrap_or(u32::MAX));
         let is_clean = !ledger.evidence.iter().any(Evidence::is_violated);
+
+        // The wait for a task would add to the delay of the message, and so break its bound.
+        let delays_messages = session.has_schedules() && coverage.tasks.contains(DISPATCH);
+        if delays_messages && asked.timing() == Timing::Synchronous {
+            refuse!("timing" => "the adapter lets messages wait for its task {DISPATCH}, so they \
+                may be later than synchrony allows: leave out `timing`, or let the adapter handle \
+                each message at once (in Go, set NoOverlap: true)");
+        }
 
         // A clean verdict on convergence must not rest on a view that was never compared.
         let judges_views = asked.descriptor.promises.contains(&Facts::CONVERGES);
@@ -708,6 +719,33 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
     if is_timed && asked.is_bounded() {
         refuse!("timing" => "for a library, limits on message delays apply only in synchronous \
             random runs: take `timing = synchronous` without bounds, or leave out `timing`");
+    }
+    check_schedules(asked, session)
+}
+
+/// Refuses what cannot be checked if a node has threads and a clock of its own, as in the kit for
+/// goroutines. Such an adapter declares `schedules`.
+fn check_schedules(asked: &Experiment, session: &Session) -> Result<()> {
+    if !session.has_schedules() {
+        return Ok(());
+    }
+
+    // A search of all runs would cover only the few schedules, and call that a proof.
+    if asked.task.is_check() && asked.is_bounded() {
+        refuse!(
+            "this adapter only samples the orders of its threads and its random numbers, so a \
+            search within bounds would prove nothing: leave out all bounds, such as \
+            `max-timeouts`. For runs without crashes, take `faults = none`"
+        );
+    }
+
+    // Such a node does not know how long it was down. If it guesses too much, a lease on its disk
+    // ends early, which no real clock would allow.
+    let is_timed = asked.timing() != Timing::Asynchronous || asked.clocks().is_some();
+    if is_timed && !session.reads_clock() && asked.model().is_some_and(|model| model.restarts) {
+        refuse!("timing" => "with `timing` or `clocks`, a node that restarts must be told the \
+            time: add the line `clock yes` to the adapter's first reply (in Go, set Clock: true), \
+            or take `assume = crash-stop`");
     }
     Ok(())
 }

@@ -208,6 +208,12 @@ impl Session {
         self.hello.reads_clock
     }
 
+    /// Returns true if each boot takes one of several schedules. Those are a sample of the orders
+    /// in which a node can do its own concurrent work.
+    pub fn has_schedules(&self) -> bool {
+        self.hello.schedules.is_some()
+    }
+
     /// Returns true if clients can ask the library for something.
     pub fn has_calls(&self) -> bool {
         !self.hello.calls.is_empty()

@@ -227,11 +227,12 @@ impl NetworkRunner<'_> {
         let events_max = self.run_events_max(options.method, work);
         let work = work.count_of(Work::STEP);
         let wanted = judged & self.mask(|required| options.vacuous.contains(&required.name));
-        let (tested, result) = self.with_job(|job| {
-            let runner = &ShortRuns { runner: job.runner, events_max };
+        let (tested, result, cut_off) = self.with_job(|job| {
+            let runner = &ShortRuns::new(job.runner, events_max);
             let tested = if wanted == 0 { 0 } else { runner.tested(&runner.plan(seed), wanted) };
             let job = Job { runner, judged, seed, work, is_stopped: &is_stopped, ..job };
-            (tested, job.run(options.method))
+            let result = job.run(options.method);
+            (tested, result, runner.cut_off())
         });
         evidence.work = Work::STEP.times(result.work);
         evidence.statistics.recoveries = result.recoveries;
@@ -265,6 +266,14 @@ impl NetworkRunner<'_> {
             }
         }
         evidence.stopped = stopped.get();
+
+        // No search covers the endless runs of replayed code. So if the runs in which it polls for
+        // ever are cut off, the verdict must not seem to have tested them.
+        let judges_liveness = judged & self.mask(|required| required.class.is_liveness()) != 0;
+        let is_replayed = experiment.own_bounds.is_some();
+        if is_replayed && judges_liveness && options.method == Method::RandomRuns && cut_off > 0 {
+            evidence.notes.push(Note::Unsettled(cut_off));
+        }
 
         // A library has no other random runs.
         let is_library = experiment.capabilities.has_opaque_states();

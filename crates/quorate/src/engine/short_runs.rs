@@ -5,6 +5,7 @@
 //! long run is about quadratic in its events.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use quorate_simulator::{
@@ -26,8 +27,20 @@ pub(super) fn affordable_events(price: u64) -> u64 {
 
 /// A simulator whose runs end after `events_max` events, however many its caller would allow.
 pub(super) struct ShortRuns<'r> {
-    pub(super) runner: &'r dyn SimulationRunner,
-    pub(super) events_max: u64,
+    runner: &'r dyn SimulationRunner,
+    events_max: u64,
+    cut_off: AtomicU64,
+}
+
+impl<'r> ShortRuns<'r> {
+    pub(super) fn new(runner: &'r dyn SimulationRunner, events_max: u64) -> Self {
+        Self { runner, events_max, cut_off: AtomicU64::new(0) }
+    }
+
+    /// Returns how many of the runs that `run` has made were cut off before their end.
+    pub(super) fn cut_off(&self) -> u64 {
+        self.cut_off.load(Ordering::Relaxed)
+    }
 }
 
 impl SimulationRunner for ShortRuns<'_> {
@@ -36,7 +49,9 @@ impl SimulationRunner for ShortRuns<'_> {
     }
 
     fn run(&self, plan: &RunPlan, events_max: u64) -> CheckedRun {
-        self.runner.run(plan, events_max.min(self.events_max))
+        let checked = self.runner.run(plan, events_max.min(self.events_max));
+        self.cut_off.fetch_add(checked.outcome.truncated.into(), Ordering::Relaxed);
+        checked
     }
 
     fn run_until(&self, plan: &RunPlan, events_max: u64, until: Option<Instant>) -> CheckedRun {
@@ -57,7 +72,7 @@ impl SimulationRunner for ShortRuns<'_> {
         }
 
         // Only the part of a run that has been made can have exercised a requirement.
-        let outcome = self.run(plan, EVENTS_MAX).outcome;
+        let outcome = self.runner.run(plan, self.events_max).outcome;
         let mut plan = plan.clone();
         if outcome.truncated {
             plan.end_time = outcome.end.end_time;

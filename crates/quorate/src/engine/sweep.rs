@@ -116,7 +116,7 @@ impl NetworkRunner<'_> {
         let simulator = self.simulator();
         let is_interpreted = self.experiment.capabilities.handler_cost > 1;
         let events_max = if is_interpreted { INTERPRETED_RUN_EVENTS } else { EVENTS_MAX };
-        let simulator = ShortRuns { runner: &*simulator, events_max };
+        let simulator = ShortRuns::new(&*simulator, events_max);
 
         // A few runs show what one costs. Long runs of an interpreter could use up all the work.
         let mut weighted_events = 0;

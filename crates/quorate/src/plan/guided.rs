@@ -550,11 +550,20 @@ fn combined(asked: &Experiment, results: &[Evidence]) -> Evidence {
     }
 
     let mut evidence = Evidence::new(asked);
+    let mut cut_off = 0;
     for result in results {
         assert!(!result.is_violated(), "a violation ends its batch");
         evidence.statistics.add(&result.statistics);
         evidence.findings.extend(result.findings.iter().cloned());
         evidence.stopped = evidence.stopped.or(result.stopped);
+        for note in &result.notes {
+            if let Note::Unsettled(runs) = note {
+                cut_off += runs;
+            }
+        }
+    }
+    if cut_off > 0 {
+        evidence.notes.push(Note::Unsettled(cut_off));
     }
 
     let coverage = Vec::from_iter(results.iter().filter_map(|result| result.covered.as_ref()));
