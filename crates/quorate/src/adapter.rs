@@ -745,7 +745,7 @@ fn check_schedules(asked: &Experiment, session: &Session) -> Result<()> {
     if is_timed && !session.reads_clock() && asked.model().is_some_and(|model| model.restarts) {
         refuse!("timing" => "with `timing` or `clocks`, a node that restarts must be told the \
             time: add the line `clock yes` to the adapter's first reply (in Go, set Clock: true), \
-            or take `assume = crash-stop`");
+            or take `crash-stop`");
     }
     Ok(())
 }

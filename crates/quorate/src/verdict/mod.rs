@@ -272,6 +272,15 @@ impl Report {
     fn add_job(&mut self, job: &Evidence) {
         self.statistics.add(&job.statistics);
         for note in &job.notes {
+            // Several jobs make random runs, and the reader wants one number for all of them.
+            if let Note::Unsettled(runs) = note
+                && let Some(Note::Unsettled(total)) =
+                    self.notes.iter_mut().find(|note| matches!(note, Note::Unsettled(_)))
+            {
+                *total += runs;
+                continue;
+            }
+
             // "It is also proved" makes no sense if nothing else is.
             let presumes_proof = matches!(note, Note::AlsoProved { .. });
             if !presumes_proof || self.outcome != Outcome::Inconclusive {
