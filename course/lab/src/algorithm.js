@@ -51,7 +51,8 @@ function attack({ outcome, requirements, scope, is_limited: isLimited, run }, at
 /** Returns the result of "Can this happen?", and the rest of its sentence. @param {Q.Answer} answer */
 function reachability(answer) {
   if (answer.outcome === "violated") return ["Yes, it can:", " it happens in the run below."];
-  if (answer.outcome === "proved") return ["No:", ` it happens in no run ${answer.scope}.`];
+  if (answer.outcome === "proved")
+    return [answer.is_limited ? "Not within these bounds:" : "No:", ` it happens in no run ${answer.scope}.`];
   return ["Not settled:", " the search has found no such run, but that is no proof."];
 }
 
@@ -126,6 +127,12 @@ export class Algorithm {
     return { ...question, mutant, set: set.length > 0 ? Object.fromEntries(set) : undefined };
   }
 
+  /** Whether the run has both a bug and a moved threshold, which only a link can ask for. */
+  get #hasBugAndThreshold() {
+    const [{ check, algorithm }] = this.player.runs;
+    return !!check.mutant && algorithm.thresholds.some((name) => name in (check.set ?? {}));
+  }
+
   /** Repeats the run with other rules, or the first run if its script no longer fits. @param {Partial<Q.Question>} rules */
   #change(rules) {
     const question = { ...this.player.runs[0].asked.question, ...rules };
@@ -148,6 +155,7 @@ export class Algorithm {
       .closest("#page")
       ?.classList.toggle("altered", key(this.#with(this.first)) !== key(this.#with(this.first, this.first)));
     this.#lit = "";
+    const caveat = this.#hasBugAndThreshold ? " (unless a threshold below replaces that)" : "";
     fill(
       this.#list,
       ...algorithm.rules.map(([id, text]) => {
@@ -158,7 +166,7 @@ export class Algorithm {
           element(isChanged && !mutant?.text ? "s" : "span", {}, text),
           " ",
           who,
-          isChanged && element("em", {}, mutant?.text ? `Changed: ${mutant.text}` : "Switched off"),
+          isChanged && element("em", {}, mutant?.text ? `Changed: ${mutant.text}${caveat}` : "Switched off"),
         ];
         const item = element(
           "li",
@@ -177,9 +185,11 @@ export class Algorithm {
       ...algorithm.thresholds.map((name) => {
         const { [name]: value, ...others } = question.set ?? {};
         const change = (/** @type {{ target: HTMLInputElement }} */ { target }) =>
-          this.#change({ set: target.value === "0" ? others : { ...others, [name]: target.value } }).catch((error) =>
-            this.status.tell("bad", reason(error)),
-          );
+          // A threshold would silently take the place of a bug in the same rule, so the bug goes.
+          this.#change({
+            mutant: undefined,
+            set: target.value === "0" ? others : { ...others, [name]: target.value },
+          }).catch((error) => this.status.tell("bad", reason(error)));
         const slider = element("input", {
           type: "range",
           max: timeline.n,
@@ -256,7 +266,9 @@ export class Algorithm {
       },
     ] = this.player.runs;
     const change = (/** @type {string | undefined} */ mutant) =>
-      this.#change({ mutant }).then(() => this.#rules.get(id)?.item.querySelector("button")?.focus());
+      this.#change(this.#with(question, { ...question, mutant, set: {} })).then(() =>
+        this.#rules.get(id)?.item.querySelector("button")?.focus(),
+      );
     const others = algorithm.mutants.filter(
       (it) => it.rules.includes(id) && it.id !== question.mutant && (it.is_offered || it.id === this.first.mutant),
     );
@@ -268,7 +280,7 @@ export class Algorithm {
       ...others
         .reverse()
         .map((it) => entry(it.text ? `Instead: ${it.text}` : "Switch it off", [], () => change(it.id))),
-      entry("Can it fire at all?", [], () => this.#reach(`rule ${id}`, true)),
+      entry("Can it fire at all?", [], () => this.#reach(`rule ${id}`)),
     );
   }
 
@@ -309,20 +321,17 @@ export class Algorithm {
       "Is there a run in which",
       [who, part("first"), optional("and later there", part("then")), optional("and at any process", part("also"))],
       (count, first, then, also) => {
-        const namesRule = [first, then, also].some((chosen) => rules.includes(chosen ?? ""));
-        return this.#reach(`${count}${first}${then ? ` then ${then}` : ""}${also ? ` and ${also}` : ""}`, namesRule);
+        return this.#reach(`${count}${first}${then ? ` then ${then}` : ""}${also ? ` and ${also}` : ""}`);
       },
     );
     form.toggleAttribute("open");
     openMenu(press, "Can this happen?", form);
   }
 
-  /** @param {string} condition @param {boolean} namesRule */
-  #reach(condition, namesRule) {
-    for (const it of this.#guesses) it.checked = false;
-    const posed = this.challenge?.check;
-    // The bounds of a page suit its own kind of question, and may keep a rule from firing.
-    this.#search(posed && asksWhetherItCan(posed) && !namesRule ? posed : undefined, [`never ${condition}`]);
+  /** @param {string} condition */
+  #reach(condition) {
+    for (const guess of this.#guesses) guess.checked = false;
+    this.#search([`never ${condition}`]);
   }
 
   /** Returns the question of the page, if it suits the present rules. The bounds for one bug can hide another. */
@@ -335,8 +344,10 @@ export class Algorithm {
   #fits(posed) {
     if (content.recorded) return true;
     const { check } = this.player.runs[0];
-    // A single run shows what one bug does, and says nothing about other rules.
-    if (posed.method === "run" && check.mutant !== posed.mutant) return false;
+    // The inputs and bounds of a page were chosen for its own thresholds, and may hide the effect of others.
+    if (key(this.#with(posed).set) !== key(this.#with(posed, posed).set)) return false;
+    // Neither a single run nor the bounds for reaching one state say anything about other rules.
+    if ((posed.method === "run" || asksWhetherItCan(posed)) && check.mutant !== posed.mutant) return false;
     // A proof without a traitor, for example, must not answer a student who has added one.
     return FAULT_MODEL.every((part) => [this.#firstCheck[part], posed[part]].includes(check[part]));
   }
@@ -362,11 +373,14 @@ export class Algorithm {
     else fill(this.#target, "Can a run violate ", element("b", {}, target), "?");
   }
 
-  /** Asks a posed question with the present rules, or else lets the program choose one. @param {Q.Question} [posed] @param {string[]} [reach] */
-  async #search(posed, reach) {
+  /**
+   * Asks the question of the page with the present rules, or else lets the program choose one.
+   * @param {string[]} [reach] A question of the student's own, which the bounds of the page do not suit.
+   */
+  async #search(reach) {
     await this.player.pending.catch(() => {});
     const [{ check, timeline }] = this.player.runs;
-    const [ofPage, attacked] = reach ? [posed, reach] : [this.#posed, this.#attacked];
+    const [ofPage, attacked] = reach ? [undefined, reach] : [this.#posed, this.#attacked];
     const fitting = ofPage && this.#fits(ofPage) ? ofPage : undefined;
     const require = attacked.length > 0 ? attacked : undefined;
     const isReach = asksWhetherItCan({ ...check, require });
@@ -374,6 +388,7 @@ export class Algorithm {
       ? { ...this.#with(fitting), require }
       : { ...check, require, budget: isReach ? BUDGET : undefined };
     const guess = this.#guesses.find((it) => it.checked)?.value;
+    const hasBugAndThreshold = this.#hasBugAndThreshold;
 
     const answer = await (fitting || isReach ? this.status.call("ask", question) : this.status.call("break", question));
     if (!answer) return;
@@ -395,8 +410,7 @@ export class Algorithm {
     const [, n, f] = answer.scope.match(/\bn = (\d+) and f = (\d+)/)?.map(Number) ?? [];
     const hasOtherSize = n !== timeline.n;
     const hasOtherGroup = hasOtherSize || (outcome === "proved" ? f < Number(check.f) : f > Number(check.f));
-    const isRight = guess === outcome;
-    const isGraded = isSettled && (!!fitting || !hasOtherGroup || (isRight && outcome === "violated"));
+    const isGraded = isSettled && (!!fitting || !hasOtherGroup) && !hasBugAndThreshold;
     const isPosed = key(question) === key(this.challenge?.check) && outcome === this.challenge?.verdict;
     this.status.answer(
       isOverruled || (isReach && outcome === "violated") ? "" : toneOf(outcome),
@@ -404,10 +418,12 @@ export class Algorithm {
       element("strong", {}, result),
       sentence,
       outcome === "proved" && hasOtherSize && ` The proof is for ${n} processes, not the ${timeline.n} below.`,
-      outcome === "violated" && hasOtherSize && ` That run has ${n} processes, where yours had ${timeline.n}.`,
+      outcome === "violated" &&
+        hasOtherGroup &&
+        ` That run has n = ${n} and f = ${f}, where yours had n = ${timeline.n} and f = ${check.f}.`,
       isOverruled && ` But the run below violates ${broken.name}, which was not the question.`,
       isPosed && ` ${this.challenge?.reason}`,
-      isGraded && guess && element("mark", {}, isRight ? "You were right" : "You predicted otherwise"),
+      isGraded && guess && element("mark", {}, guess === outcome ? "You were right" : "You predicted otherwise"),
     );
     for (const it of this.#guesses) it.checked = false;
   }

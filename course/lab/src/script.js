@@ -323,7 +323,7 @@ export const KINDS = {
   coin: {
     run: () => [
       offer(
-        "has a common coin",
+        "fixes its common coin, if it has one",
         [
           number("toss", 1),
           oneOf("shows", [

@@ -349,7 +349,7 @@ const EVENTS = {
   "no-input": [PAXOS, RUN, "has no inputs"],
   choices: [PAXOS, "p1", "draws another of 6 numbers"],
   "first-choices": [PAXOS, RUN, "makes its choices"],
-  coin: ["#run+mmr+--delay+5ms+--slow+0", RUN, "has a common coin"],
+  coin: ["#run+mmr+--delay+5ms+--slow+0", RUN, "fixes its common coin, if it has one"],
   timeout: [PAXOS, "p1", "timer retry fires"],
   delay: [PAXOS, RUN, "has other delays"],
   "delay-bound": [PAXOS, RUN, "assumes a bound on delays"],
@@ -490,7 +490,7 @@ test("a prediction that holds for the group on the screen is not called wrong", 
   await open("#run+phase-king+-n+5+-f+1+--mutant+at-least");
   await page.getByLabel("it holds").click();
   await click("Break it");
-  await until(".status", /^It breaks.*That run has 6 processes, where yours had 5\./);
+  await until(".status", /^It breaks.*That run has n = 6 and f = 1, where yours had n = 5 and f = 1\./);
   assert.doesNotMatch(await text(".status"), /You predicted otherwise/);
 });
 
@@ -500,6 +500,54 @@ test("a moved threshold is not carried over to another group", async () => {
   await click("Break it");
   await until(".status", /Details/);
   assert.doesNotMatch(await text(".status"), /Proved|n = 3/);
+});
+
+// The inputs of this page were chosen for another threshold, and with them this one was proved.
+test("the inputs of a page do not hide the effect of another threshold", async () => {
+  await open("#chapter=chance&scene=9&answer=--set+decide=2+--set+propose=1");
+  await click("Break it");
+  await until(".status", /^It breaks/);
+});
+
+test("a threshold does not silently replace a bug", async () => {
+  await open("#run+phase-king+-n+5+-f+1+--mutant+bare-majority");
+  await page.getByRole("slider", { name: "keep" }).fill("4");
+  await until(".threshold", "at least 4");
+  assert.doesNotMatch(await text(".rules"), /Changed:/);
+
+  await open("#run+phase-king+-n+5+-f+1+--mutant+bare-majority+--set+keep=4");
+  assert.match(await text(".rules"), /unless a threshold below replaces that/);
+  await page.getByLabel("it breaks").click();
+  await click("Break it");
+  await until(".status", /takes the place of the bug's own/);
+  assert.doesNotMatch(await text(".status"), /You predicted/);
+});
+
+test("a student's own question is not asked with the bounds of the page", async () => {
+  await open("#chapter=paxos&scene=11");
+  await click("Ask more…");
+  await page.getByLabel("first", { exact: true }).selectOption("accepted has 1");
+  await page.getByLabel("and later there").click();
+  await page.getByLabel("then", { exact: true }).selectOption("accepted has 0");
+  await click("Apply");
+  await until(".status", "Yes, it can:");
+});
+
+test("a number of processes belongs to the first condition alone", async () => {
+  await open("#chapter=phase-king&scene=3");
+  await click("Can this happen?");
+  await page.getByLabel("at", { exact: true }).selectOption({ label: "three processes" });
+  await page.getByLabel("and at any process").click();
+  await page.getByLabel("also", { exact: true }).selectOption("x has 1");
+  await click("Apply");
+  await until(".view", "It has happened: at 3 processes, x has 0, and at some process, x has 1");
+});
+
+// The counterexample of a large group is a timed run, whose model no search in rounds accepts.
+test("a counterexample from random runs can be attacked again", async () => {
+  await open("#run+phase-king+-n+7+-f+1+--set+keep=4+--delay+5ms");
+  await click("Break it");
+  await until(".status", /^It breaks/);
 });
 
 test("the run that shows a bug is no answer about the correct rules", async () => {

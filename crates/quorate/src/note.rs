@@ -122,6 +122,10 @@ pub enum Note {
     OutsideBound { name: &'static str, bound: &'static str, f: u16, fewest: Option<u16> },
     #[display("{name} is designed for milder faults than these: {}.", tolerated.name())]
     WorseFaults { name: &'static str, tolerated: Faults },
+    #[display(
+        "If the bug changes the threshold {_0}, the given value takes the place of the bug's own."
+    )]
+    ThresholdOverBug(&'static str),
     #[display("{name} is designed for stricter timing than this: {}.", assumed.name())]
     WeakerTiming { name: &'static str, assumed: Timing },
     #[display(
@@ -574,6 +578,7 @@ impl Note {
             Self::LibraryTwins { .. } | Self::Twins | Self::UndeclaredLies { .. } => {
                 "only some lies tried"
             }
+            Self::ThresholdOverBug(_) => "a threshold that may replace the bug",
             Self::RestartedTimers => "an assumption on timers",
             Self::Audited { .. } => "assumptions on the adapter",
             Self::Panics { .. } => "panics",
@@ -641,6 +646,7 @@ impl Note {
         matches!(
             self,
             Self::Mutant(_)
+                | Self::ThresholdOverBug(_)
                 | Self::OutsideBound { .. }
                 | Self::WorseFaults { .. }
                 | Self::WeakerTiming { .. }

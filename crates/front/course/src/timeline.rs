@@ -157,12 +157,23 @@ pub(crate) struct Requirement {
 /// Says what a condition asks about. The user's `never 2: rule 3` is `at 2 processes, rule 3`.
 fn event_in_words(condition: &str) -> String {
     let event = condition.strip_prefix(NEVER).unwrap_or(condition);
-    match event.split_once(": ") {
-        Some((count, rest)) if count.parse::<u16>().is_ok() => {
-            format!("at {count} processes, {rest}")
-        }
-        _ => event.into(),
+
+    // Each clause is about processes of its own, so one clause's number must not seem to cover all.
+    let has_number = event.split(" and ").any(|clause| numbered(clause).is_some());
+    if !has_number {
+        return event.into();
     }
+    let clauses = event.split(" and ").map(|clause| match numbered(clause) {
+        Some((count, rest)) => format!("at {count} processes, {rest}"),
+        None => format!("at some process, {clause}"),
+    });
+    Vec::from_iter(clauses).join(", and ")
+}
+
+/// Splits a clause such as `2: rule 3` into its number of processes and the rest.
+fn numbered(clause: &str) -> Option<(u16, &str)> {
+    let (count, rest) = clause.split_once(": ")?;
+    Some((count.parse().ok()?, rest))
 }
 
 impl Timeline {

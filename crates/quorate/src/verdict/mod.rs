@@ -424,6 +424,11 @@ impl Report {
         // Why the protocol may break: it has a bug, or is used outside its model.
         if let Some(mutant) = &subject.mutant {
             notes.push(Note::Mutant(mutant.text.to_string()));
+            for &name in subject.code.symbolic.iter().flat_map(|code| code.thresholds) {
+                if question.subject.set.contains_key(name) {
+                    notes.push(Note::ThresholdOverBug(name));
+                }
+            }
         }
         let is_about_one_size = self.shown.is_some() || !question.is_about_all_sizes();
         if is_about_one_size && subject.is_outside_bound() {

@@ -395,7 +395,7 @@ impl Run {
 }
 
 /// Returns the excuses of a run. With changed rules, an excuse counts only if the correct rules
-/// fail in the same way under the same script. Otherwise the change is to blame.
+/// violate the requirement too under the same script. Otherwise the change may be to blame.
 fn excuses(
     catalogue: &Catalogue,
     experiment: &Experiment,
@@ -413,7 +413,8 @@ fn excuses(
     if correct != run.question && !excuses.is_empty() {
         let correct = Recorded::new(catalogue, &correct).ok();
         excuses.retain(|name, _| {
-            correct.as_ref().is_some_and(|correct| outcome(correct, name) == outcome(run, name))
+            let violates = |run: &Recorded| outcome(run, name) == Some(Outcome::Violated);
+            violates(run) && correct.as_ref().is_some_and(violates)
         });
     }
     excuses

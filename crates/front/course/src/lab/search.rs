@@ -12,7 +12,7 @@ use std::time::Duration;
 use quorate::capabilities::Origin;
 use quorate::question::Model;
 use quorate::{Catalogue, Experiment, Method, Question, Result, Verdict};
-use quorate_kernel::MutantInfo;
+use quorate_kernel::{MutantInfo, Timing};
 
 use crate::explain::museum::{self, Exhibit};
 
@@ -156,6 +156,10 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
         };
         let other = ask(known_bug)?;
         return Ok(if other.violated().is_empty() { verdict } else { other });
+    }
+    // Timers simulate these rounds, which no search can follow under synchrony.
+    if experiment.descriptor.in_rounds && experiment.timing() == Timing::Synchronous {
+        return sample();
     }
     if let Some(known_bug) = known_bug {
         let verdict = ask(known_bug)?;
