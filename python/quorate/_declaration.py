@@ -186,6 +186,8 @@ class Declaration:
         #: Whether some role is replayed, and whether only random runs can then check the class.
         self.has_replay = bool(replayed)
         self.is_only_sampled = False
+        #: Whether a random run gets a day to satisfy liveness, because the class has not said.
+        self.has_open_recovery = False
 
         # Real code waits for seconds, so a random run that ended after one would miss most of it.
         if self.has_replay and "recovery_ms" not in written(self.cls):
@@ -193,6 +195,7 @@ class Declaration:
             names = [name for cls in self.classes for name in dir(cls)]
             has_liveness = any(name.startswith(("leads_to", "eventually_always")) for name in names)
             self.recovery_ms = TIMER_MS_MAX if has_liveness else REPLAY_RECOVERY_MS
+            self.has_open_recovery = has_liveness
 
     def may_be_replayed(self, inspection: Inspection) -> bool:
         """Returns true for a design with services or coroutines, given what its handlers reach.
@@ -458,8 +461,10 @@ class Declaration:
                 "replayed code does not depend on the order of sets, or on the values of ids",
                 "no time passes while it computes",
             ]
+            if self.inspection.uses_clock:
+                self.guarantees.append("its clock is never set back")
             if self.inspection.uses_packages:
-                self.guarantees.append("the packages that it uses keep no state in their modules")
+                self.guarantees.append("its packages keep no state in C, and draw no id on import")
 
     def _check_construction(self, cls: Any) -> None:
         """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""

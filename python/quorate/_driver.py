@@ -18,6 +18,7 @@ Their results must have a *join*: one result that stands for all of them (`_orde
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import inspect
 import os
@@ -311,7 +312,7 @@ class Driver(Handlers):
         mistakes: Mistakes | None = {} if is_strict and not is_plain else None
 
         try:
-            with hiding_numbers(), guarded(step, subject.guards_steps):
+            with hiding_numbers(), self._guard(step):
                 _, step.points = subject.coverage.trace(
                     self.invoke, call, process, arguments, mistakes=mistakes
                 )
@@ -339,6 +340,12 @@ class Driver(Handlers):
 
         self._check_state(call, step, attributes, state)
         return state, freeze(tuple(step.effects)), step.draws, None
+
+    def _guard(self, step: Step) -> contextlib.AbstractContextManager[None]:
+        subject: Any = self.subject
+        if subject.guards_steps:
+            return guarded(step, subject.module_state)
+        return contextlib.nullcontext()
 
     def _check_state(
         self, call: Call, step: Step, attributes: dict[str, Any], state: _core.Frozen

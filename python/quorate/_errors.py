@@ -18,6 +18,10 @@ Place = tuple[str, int]
 #: The errors that come from a bug in the code, and not from a fault that it should tolerate.
 BUGS = (AttributeError, NameError, TypeError, AssertionError)
 
+#: The packages that run a test. Code reaches them by a failed `assert` or by `print`, but they are
+#: no part of what is checked.
+TEST_TOOLS = ("pytest", "_pytest", "ipykernel")
+
 _PACKAGE = os.path.dirname(__file__) + os.sep
 _STANDARD = sysconfig.get_path("stdlib") + os.sep
 _LIBRARIES = (

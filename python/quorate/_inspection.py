@@ -33,7 +33,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable
-from ._errors import NeedsReplay, Place, ProtocolError, is_library
+from ._errors import TEST_TOOLS, NeedsReplay, Place, ProtocolError, is_library
+from ._imported_values import Drawn, drawn_at_import
 from ._objects import has_equality, slots_of
 from ._virtual import can_copy_cache
 
@@ -189,13 +190,22 @@ class Inspection:
         #: Whether the code names `asyncio`, or a package that is not a part of Python.
         self.uses_asyncio = False
         self.uses_packages = False
+        #: Whether the code names `time` or `datetime`.
+        self.uses_clock = False
         #: Whether replayed code may tell an object from its copy, by `is` or `id`.
         self.uses_identity = False
 
         #: Each shared container or namespace, with a shallow copy. Its parts have entries too.
         self._copies: list[tuple[Any, Any, Use]] = []
+        #: The class or the module of each of those namespaces, with the same copy.
+        self._owners: list[tuple[Any, dict[str, Any]]] = []
         #: Each shared object with slots, with the name and the value of one slot.
         self._slots: list[tuple[Any, str, Any, Use]] = []
+        #: The addresses of the classes, of the globals of modules, and of the objects with slots
+        #: that those lists are about.
+        self._watched: set[int] = set()
+        #: The name and the value of each global, class attribute and function that code can reach.
+        self._named: list[tuple[str, Any]] = []
         #: The objects by address. They are kept, so that no address is used again.
         self._visited: dict[int, Any] = {}
         self._is_replayed = False
@@ -252,8 +262,60 @@ class Inspection:
         candidates = self.functions if starts_tasks else reached
         return any(candidate in self.coroutines for candidate in candidates)
 
+    def watches(self, thing: Any) -> bool:
+        """Returns true if `check_shared` refuses a change of an object."""
+        return id(thing) in self._watched or id(thing) in self.shared
+
+    def drawn_at_import(self) -> list[Drawn]:
+        """Returns the variables that code can reach, and whose values an import has drawn."""
+        drawn = []
+        for module_name, module in list(sys.modules.items()):
+            if not getattr(module, "__file__", None) or not self._is_own_module(module_name):
+                continue
+
+            # A variable may have come into the module of its reader by `from ... import`.
+            classes = [cls for cls in self.classes if cls.__module__ == module_name]
+            namespaces = [vars(owner) for owner in (module, *classes)]
+            names = set()
+            for name, value in self._named:
+                if any(namespace.get(name, _UNKNOWN) is value for namespace in namespaces):
+                    names.add(name)
+            if names:
+                drawn += [draw for name, draw in drawn_at_import(module).items() if name in names]
+        return drawn
+
     def check_shared(self, handler: str) -> None:
         """Raises `ProtocolError` if a shared object has changed. It runs after every step."""
+        try:
+            self._compare_shared(handler)
+        except ProtocolError:
+            # A second check would take the change for the first value, and could give a proof.
+            self._restore_shared()
+            raise
+
+    def _restore_shared(self) -> None:
+        for thing, slot, saved, _ in self._slots:
+            if getattr(thing, slot, None) is not saved:
+                object.__setattr__(thing, slot, saved)
+
+        for owner, saved in self._owners:
+            for name in {*vars(owner), *saved}:
+                if name.startswith("__") or vars(owner).get(name) is saved.get(name):
+                    continue
+                if name in saved:
+                    setattr(owner, name, saved[name])
+                else:
+                    delattr(owner, name)
+
+        for live, saved, _ in self._copies:
+            if isinstance(live, _CONTAINERS) and live != saved:
+                live.clear()
+                if isinstance(live, dict | set):
+                    live.update(saved)
+                else:
+                    live.extend(saved)
+
+    def _compare_shared(self, handler: str) -> None:
         for thing, slot, saved, use in self._slots:
             if getattr(thing, slot, None) is not saved:
                 raise _changed(handler, use.name, use.place)
@@ -314,6 +376,7 @@ class Inspection:
             self._visit(getattr(thing, "__dict__", None), use)
             for slot in slots_of(cls):
                 self._slots.append((thing, slot, getattr(thing, slot, None), use))
+                self._watched.add(id(thing))
                 self._visit(getattr(thing, slot, None), use)
 
             is_frozen = getattr(getattr(cls, "__dataclass_params__", None), "frozen", False)
@@ -333,6 +396,10 @@ class Inspection:
                 raise ProtocolError(f"{message} {_KEEP}", place)
             self.cached_functions.append(thing)
             self._visit(inspect.unwrap(thing), use)
+
+        elif cls.__module__ == "sqlite3" and hasattr(cls, "commit"):
+            message = f"All replays would share the database of {use.name}."
+            raise ProtocolError(f"{message} Give q.role a function that connects.", use.place)
 
         elif callable(thing) or isinstance(thing, _DESCRIPTORS):
             # A bound method, a property or a partial function leads on to the user's code.
@@ -361,8 +428,7 @@ class Inspection:
                 for member in getattr(base, "__members__", {}).values():
                     self._visit(member, use)
             else:
-                namespace = vars(base)
-                self._copies.append((namespace, dict(namespace), use._replace(name=base.__name__)))
+                self._watch_namespace(base, use)
 
             for name, member in list(vars(base).items()):
                 # From 3.14 on, the compiler keeps the annotations in a function, which is no code
@@ -372,8 +438,17 @@ class Inspection:
                 is_reserved = name.startswith(("__", "_quorate_")) or name in DECLARATIONS
                 is_data = not is_enum and not is_reserved
                 if is_data or isinstance(member, types.FunctionType):
+                    self._named.append((name, member))
                     place = self.attributes.get(name, [use.place])[0]
                     self._visit(member, Use(use.function, f"{base.__name__}.{name}", place))
+
+    def _watch_namespace(self, owner: Any, use: Use) -> None:
+        """Watches the attributes of a class or of a module for changes."""
+        saved = dict(vars(owner))
+        live = types.MappingProxyType(vars(owner))
+        self._copies.append((live, saved, use._replace(name=owner.__name__)))
+        self._owners.append((owner, saved))
+        self._watched.add(id(owner if isinstance(owner, type) else vars(owner)))
 
     def _refuse_forbidden(self, thing: Any, use: Use) -> None:
         """Refuses a forbidden built-in function or module, and all that comes from one."""
@@ -407,11 +482,12 @@ class Inspection:
         for module in modules:
             package = str(module).partition(".")[0]
             is_of_python = package in sys.stdlib_module_names or package in (__package__, "None")
-            if not is_of_python and not self._is_own_module(str(module)):
+            if not (is_of_python or package in TEST_TOOLS or self._is_own_module(str(module))):
                 self.uses_packages = True
 
             forbidden = _forbidden_module(module)
             self.uses_asyncio |= forbidden in ("asyncio", "_asyncio")
+            self.uses_clock |= forbidden in ("time", "datetime", "_datetime")
             if forbidden and not self._is_replayed:
                 message = f"{use.function or use.name} uses {forbidden.lstrip('_')}."
                 raise NeedsReplay(f"{message} {_MODULES[forbidden]}", use.place)
@@ -471,6 +547,7 @@ class Inspection:
                     thing = getattr(module, operand, None)
             if thing is not None and not _only_names_allowed_class(thing, listed[index + 1][0]):
                 kind = "outer variable" if is_outer else "global"
+                self._named.append((operand, thing))
                 self._visit_use(thing, Use(name, f"the {kind} {operand}", place), module)
 
             module = thing if isinstance(thing, types.ModuleType) else None
@@ -540,8 +617,7 @@ class Inspection:
         self._refuse_forbidden(thing, use)
         is_module = isinstance(thing, types.ModuleType)
         if is_module and id(thing) not in self._visited and self._is_own_module(thing.__name__):
-            live: Mapping[str, Any] = types.MappingProxyType(vars(thing))
-            self._copies.append((live, dict(live), use._replace(name=thing.__name__)))
+            self._watch_namespace(thing, use)
         if within is None or self._is_own_module(within.__name__):
             self._visit(thing, use)
 

@@ -32,7 +32,7 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, NoReturn
 
-from . import _virtual
+from . import _sqlite, _virtual
 from ._api import READS_ME, Protocol, Step
 from ._awaitables import Awaitable, running
 from ._errors import BUGS, Cancelled, Place, ProtocolError
@@ -40,8 +40,10 @@ from ._event_loop import EventLoop, Task
 from ._handlers import Call, Handlers
 from ._loop_timers import Timers
 from ._loop_waits import Resumable, Waits
+from ._module_state import Changes, ModuleState
 from ._places import free_name, running_place, waiting_place
 from ._replay_bounds import Bounds
+from ._roles import SERVED
 from ._surroundings import Surroundings
 from ._tasks import INCARNATION, REQUESTS, Origin, Reply, Request, Wait, finish, method_of
 
@@ -53,6 +55,10 @@ CALLBACKS_MAX = 200
 
 #: The most callbacks of each further step of such a loop.
 SPINNING_CALLBACKS_MAX = 20
+
+#: A cancellation needs a turn for each `wait_for` and each `TaskGroup` around a call. This leaves
+#: time for a few of them.
+TURNS_TO_CONNECT = 4
 
 #: The call that a task serves, and the request on which it works. Its own tasks inherit both.
 _origin: contextvars.ContextVar[Origin | None] = contextvars.ContextVar("origin", default=None)
@@ -77,7 +83,8 @@ class Mark(NamedTuple):
     is_foreign: bool
     #: Whether a turn began with it, and another event could have joined that turn.
     may_be_overlapped: bool
-    #: Whether that event could have been an interruption, which another task might have seen.
+    #: Whether that event could have been an interruption or a plain handler, which another task
+    #: might have seen.
     may_be_interrupted: bool
 
 
@@ -182,10 +189,17 @@ class Live:
         self.attributes = attributes
         self.process = handlers.process(attributes, step)
 
+        self._module_state: ModuleState = handlers.subject.module_state  # type: ignore[attr-defined]
+        #: What it has changed in the modules and classes of packages.
+        self.changes: Changes = {}
+        self._transaction = _sqlite.Transaction()
+
         self.world = Surroundings(handlers, step, boots, has_booted)
         self.counts = self.world.counts
         self._timers = Timers(self.world, self._note_line)
-        self._waits = Waits(self.world, self._timers, self._name_of_task, self._note_line)
+        self._waits = Waits(
+            self.world, self._timers, self._name_of_task, self._note_line, self._before_call
+        )
         self._loop = _Loop(self.world, self._timers)  # type: ignore[abstract]
 
         #: The number of callbacks that are left of this turn.
@@ -258,7 +272,7 @@ class Live:
         self.counts.count_wait(running_place())
 
         async def later() -> None:
-            await self._waits.until(name, lambda: True, is_prompt=True)
+            await self._waits.until(f"resume {name}", lambda: True, is_prompt=True)
             await coroutine
 
         self._handler_tasks[self._loop.create_task(later())] = _Handler(name, None)
@@ -340,6 +354,22 @@ class Live:
             self.counts.count_event(call, arguments)
             self._add_polled(self._begin, call, arguments)
 
+    async def _before_call(self) -> None:
+        """May cancel a handler while a call is not yet sent, as if it waited for a connection."""
+        if not self.cancellable():
+            return
+        name = self.step.pick("any_of", [None, *self.cancellable()])
+        if name is None:
+            return
+
+        await self._waits.until(f"{name} before a call is sent", lambda: True, is_prompt=True)
+        if name in self.cancellable():
+            self._cancel(self.cancellable()[name])
+
+        # The call is still sent if the cancellation does not reach it, as under `asyncio.shield`.
+        for _ in range(TURNS_TO_CONNECT):
+            await asyncio.sleep(0)
+
     def _cancel(self, task: Task) -> None:
         self._handler_tasks[task].cancellations_left -= 1
         self._handler_tasks[task].is_cancelled = True
@@ -394,6 +424,8 @@ class Live:
         if call.handler == "on_message" and type(arguments[1]) is Request:
             caller, request = arguments
             _origin.set(Origin(caller, request.number, request.method))
+            if self._transaction.is_shared(self.attributes.get(SERVED), caller, request):
+                self.world.refuse(_sqlite.SHARED_TRANSACTION)
             try:
                 result = self._role.serve(self.process, request.method, request.arguments)
             except BaseException as error:
@@ -441,14 +473,20 @@ class Live:
     # The callbacks.
 
     @contextlib.contextmanager
-    def activated(self) -> Iterator[None]:
-        """Makes this the running loop and the world of its thread."""
+    def activated(self, is_repeated: bool = False) -> Iterator[None]:
+        """Makes this the running loop and the world of its thread, and gives modules its state.
+
+        The block `is_repeated` if it changes nothing that it has not changed in an earlier run.
+        """
         outer_loop = asyncio._get_running_loop()
         outer_hooks = sys.get_asyncgen_hooks()
         asyncio._set_running_loop(self._loop)
         sys.set_asyncgen_hooks(finalizer=self._close_generator)
         try:
-            with _virtual.entered(self.world):
+            with (
+                self._module_state.entered(self.changes, is_repeated),
+                _virtual.entered(self.world),
+            ):
                 yield
         finally:
             sys.set_asyncgen_hooks(*outer_hooks)
@@ -463,7 +501,10 @@ class Live:
         """Runs the next callback, and raises an exception that it has left uncaught."""
         loop = self._loop
         may_be_overlapped = self._left_in_turn == 0 and self._expects_event()
-        may_be_interrupted = len(loop.tasks) > 1 and self._expects_interruption()
+        # A plain handler also acts at once, and a task that it wakes runs only in the next turn.
+        may_be_interrupted = len(loop.tasks) > 1 and (
+            self._expects_interruption() or self._is_listening()
+        )
         if self._left_in_turn == 0:
             loop.ready.extend(self._loop.polled)
             self._loop.polled.clear()
@@ -640,7 +681,7 @@ class Live:
     def has_only_attributes(self) -> bool:
         """Returns true if nothing but its attributes can matter to what the process does next."""
         is_waiting = self._loop.tasks or self._timers or self._waits.resumable or self._failed
-        has_counters = self.world.has_memory()
+        has_counters = self.world.has_memory() or self.changes
         # A duplicate of an old reply could be taken for the reply to a new call of its number.
         has_old_calls = self._waits.call_count and self._handlers.has_duplicates
         is_special = self.counts.beyond or self._loop.get_exception_handler()
@@ -652,7 +693,7 @@ class Live:
         self.use_step(Step(self._handlers, "start", self._me, ()))
         self._loop.polled.clear()
 
-        with self.activated():
+        with self.activated(is_repeated=not loop.tasks):
             # Each `await` in a `finally` block needs one more cancellation.
             for _ in range(20):
                 for task in list(loop.tasks):

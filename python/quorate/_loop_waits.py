@@ -11,7 +11,7 @@ import contextvars
 import dataclasses
 import functools
 import weakref
-from collections.abc import Callable
+from collections.abc import Callable, Coroutine
 from typing import Any, NamedTuple
 
 from ._awaitables import Awaitable
@@ -51,11 +51,13 @@ class Waits:
         timers: Timers,
         name_of_task: Callable[[], str],
         note_line: Callable[[Place | None], None],
+        before_call: Callable[[], Coroutine[Any, Any, None]],
     ) -> None:
         self._world = world
         self._timers = timers
         self._name_of_task = name_of_task
         self._note_line = note_line
+        self._before_call = before_call
         #: The calls whose replies are awaited and not yet polled, each with its index in its wait.
         self.calls: dict[tuple[Any, Any], tuple[_Calls, int]] = {}
         self.call_count = 0
@@ -87,7 +89,10 @@ class Waits:
             return await self._within_timeout(awaited)
         if kind == "pause":
             self._world.counts.count_wait(awaited.place)
-            return await self.until(self._name_of_task(), lambda: True, is_prompt=False)
+            return await self.until(f"resume {self._name_of_task()}", lambda: True, is_prompt=False)
+
+        if awaited.calls:
+            await self._before_call()
 
         future = asyncio.get_running_loop().create_future()
         if kind == "until" and self._holds(awaited):
@@ -110,7 +115,7 @@ class Waits:
         try:
             if kind == "until":
                 holds = functools.partial(self._holds, awaited)
-                return await self.until(self._name_of_task(), holds, True, future)
+                return await self.until(f"resume {self._name_of_task()}", holds, True, future)
             return await future
         finally:
             for number in numbers:
@@ -123,7 +128,7 @@ class Waits:
     ) -> None:
         """Waits for an action that is possible while `condition` holds, or else for `future`."""
         future = future or asyncio.get_running_loop().create_future()
-        action = free_name(f"resume {name}", self.resumable)
+        action = free_name(name, self.resumable)
         context = contextvars.copy_context()
         resumable = Resumable(
             lambda: future.done() or future.set_result(None),

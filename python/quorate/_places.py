@@ -42,12 +42,6 @@ def running_place() -> Place | None:
     return next(of_user, places[0] if places else None)
 
 
-def is_library_running() -> bool:
-    """Returns true if the innermost running code that is not Python's is that of a package."""
-    frame = next(running_frames(), None)
-    return frame is not None and is_library(frame.f_code.co_filename)
-
-
 def waiting_frame(task: asyncio.Task[Any]) -> types.FrameType | None:
     """Returns the innermost frame of a task in the user's code, or else in a library's."""
     frames: list[types.FrameType] = []

@@ -617,7 +617,8 @@ class Property:
         if not self._subject.has_replay:
             return self._truth_of_view(driver, who, view)
 
-        inspector = Inspector(self._subject.histories, self._method)  # type: ignore[attr-defined]
+        subject: Any = self._subject
+        inspector = Inspector(subject.histories, subject.module_state, self._method)
         with inspector.activated():
             self._inspector = inspector
             return self._truth_of_view(driver, who, view)

@@ -14,7 +14,7 @@ A step usually runs the whole cascade of its event (see `_live.py` for that word
 - before the second callback that changes what a predicate reads, so that no state goes unjudged;
 - by a choice, before any turn that another event could join. That is offered only if the cascade
   has two foreign callbacks, because with one the two events might as well come one after the other.
-  The exception is an interruption, whose own cascade has two turns.
+  The exception is an event that acts in its first turn: an interruption, or a plain handler.
 """
 
 from __future__ import annotations
@@ -22,13 +22,12 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
-import sys
 import threading
 from collections.abc import Callable, Sequence
 from types import FrameType
 from typing import Any, NamedTuple
 
-from . import _core, _diagnosis, _virtual
+from . import _core, _diagnosis
 from ._api import WAITING, Step
 from ._coverage import Mistakes
 from ._errors import (
@@ -175,6 +174,8 @@ class Replayer:
         self._go_on = self._codec.freeze((GO_ON,))
         #: The phrases for the bounds that some step has gone beyond.
         self.bounds_met: set[str] = set()
+        #: The phrases for what some process has repeated as if it would never end.
+        self.endless: set[str] = set()
 
     def step(self, call: Call, may_use_kept: bool = True) -> tuple[Result, int]:
         """Returns the result of a call, and the points of the code that it has run."""
@@ -191,7 +192,6 @@ class Replayer:
         points = 0
         mistakes: Mistakes = {}
         with one_at_a_time:
-            _virtual.install(self._subject.inspection.cached_functions)
             # The engines run a step again after it has asked for the clock, so it asks at once.
             is_numeric = self._handlers.roles[call.me].name in self._subject.numeric_roles
             if (
@@ -204,7 +204,7 @@ class Replayer:
             live = self._live(call, history, may_use_kept)
             try:
                 attempt, points = self._subject.coverage.trace(
-                    self._guarded, live, step, call, mistakes=mistakes
+                    self._run_first, live, step, call, mistakes=mistakes
                 )
                 self._refuse_hidden(live, mistakes)
                 draw_count = len(step.draws)
@@ -219,6 +219,7 @@ class Replayer:
                 return (*unchanged, step.draws, self._describe(_only_cause(error))), points
             finally:
                 self._subject.inspection.check_shared(call.handler)
+                self._subject.module_state.check()
 
             if stop.callbacks is not None:
                 live.close()
@@ -296,7 +297,7 @@ class Replayer:
             call = past.event
             step = Step(self._handlers, call.handler, call.me, past.draws)
             try:
-                self._run(live, step, call, past.callbacks)
+                self._run(live, step, call, past.callbacks, is_repeated=True)
                 self._publish(live)
                 is_same = len(step.draws) == len(past.draws) and self._outcome(live) == past.outcome
             except BaseException as error:
@@ -315,30 +316,30 @@ class Replayer:
         return ProtocolError(
             f"{role.cls.__name__} does not repeat itself: after the same events, it has sent, "
             "stored or waited for something else. A check runs this code again from its start, so "
-            "it may not keep state in a module or a class, use id(), iterate over a set of "
-            "objects, or read a file that changes. There is no verdict.",
+            "it may not keep state in Python's own modules or in C, use id(), iterate over a set "
+            f"of objects, or read a file that changes.{self._subject.module_state.suspects()} "
+            "There is no verdict.",
             waiting_place(live.last_task) or self._subject.head(history.event.handler),
         )
 
-    def _guarded(self, live: Live, step: Step, call: Call) -> _Attempt:
-        """Takes a step for the first time, and sees to it that no real clock is read."""
-        usual = sys.getprofile()
-        sys.setprofile(_virtual.catch_escapes)
-        try:
-            return self._run(live, step, call, None)
-        finally:
-            sys.setprofile(usual)
-
-    def _run(self, live: Live, step: Step, call: Call, callbacks: int | None) -> _Attempt:
-        """Runs a cascade until it has had so many callbacks, or is idle.
-
-        Without a number, it runs as far as one step may.
-        """
+    def _run_first(self, live: Live, step: Step, call: Call) -> _Attempt:
+        """Takes a step for the first time, and runs its cascade as far as one step may."""
         live.use_step(step)
-        with live.activated():
-            if self._handlers.has_clocks:
-                return with_answers(step, self._run_callbacks, live, call, callbacks)
-            return self._run_callbacks(live, call, callbacks)
+        with live.activated(), self._subject.module_state.following():
+            return self._run_with_answers(live, call, None)
+
+    def _run(
+        self, live: Live, step: Step, call: Call, callbacks: int, is_repeated: bool = False
+    ) -> _Attempt:
+        """Runs a cascade until it has had so many callbacks, or is idle."""
+        live.use_step(step)
+        with live.activated(is_repeated):
+            return self._run_with_answers(live, call, callbacks)
+
+    def _run_with_answers(self, live: Live, call: Call, callbacks: int | None) -> _Attempt:
+        if self._handlers.has_clocks:
+            return with_answers(live.step, self._run_callbacks, live, call, callbacks)
+        return self._run_callbacks(live, call, callbacks)
 
     def _run_callbacks(self, live: Live, call: Call, callbacks: int | None) -> _Attempt:
         step = live.step
@@ -411,7 +412,7 @@ class Replayer:
             raise self._divergence(History(self, history, call, (), 0), live) from None
 
     def _publish(self, live: Live) -> list[tuple[Any, ...]]:
-        with live.activated():
+        with live.activated(is_repeated=True):
             return live.publish()
 
     def _outcome(self, live: Live) -> _core.Frozen:
@@ -430,7 +431,7 @@ class Replayer:
         draws = tuple(result for _, _, result in step.draws[:draw_count])
         try:
             effects = self._codec.freeze((*step.effects, *self._publish(live)))
-            with live.activated():
+            with live.activated(is_repeated=True):
                 attributes = self._attributes(call, live, step)
         except (ProtocolError, Cancelled):
             raise
@@ -438,6 +439,8 @@ class Replayer:
             message = f"A condition of q.until has raised {type(error).__name__}: {error}"
             raise ProtocolError(message, self._subject.head(call.handler)) from error
 
+        if live.counts.endless:
+            self.endless.add(live.counts.endless)
         beyond = live.counts.beyond or stop.beyond
         if beyond is not None:
             attributes[BEYOND_BOUNDS] = True

@@ -23,6 +23,9 @@ from ._tasks import Request
 #: What is repeated outside a `while` loop may happen so many times as often as one in it.
 REPEATS_PER_ITERATION = 8
 
+#: A random run that has repeated something more often than this may be cut off before it ends.
+REPEATS_OF_LONG_RUN = 20
+
 #: The most copies of one request that a replayed service gets in a search.
 COPIES_MAX = 2
 
@@ -63,6 +66,8 @@ class Counts:
         self._counts: collections.Counter[Any] = collections.Counter()
         #: The phrase for the first bound that the process has gone beyond.
         self.beyond: str | None = None
+        #: The phrase for the first thing that it has repeated as a process does that never rests.
+        self.endless: str | None = None
 
     def exceed(self, bound: str) -> None:
         """Notes that the process goes beyond a bound, which is a phrase such as "1 overlap"."""
@@ -80,6 +85,8 @@ class Counts:
         self._counts[what] += 1
         if self._counts[what] > most:
             self.exceed(f"{most} {noun}{'' if most == 1 else 's'} {rest()}")
+        if self.endless is None and self._counts[what] > max(most, REPEATS_OF_LONG_RUN):
+            self.endless = f"{self._counts[what]} {noun}s {rest()}"
 
     def count_wait(self, place: Place | None) -> None:
         """Counts the wait that the running code begins, so that no search follows it for ever."""

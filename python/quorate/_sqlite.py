@@ -8,6 +8,8 @@ from __future__ import annotations
 import contextlib
 import functools
 import os
+import random
+import re
 import time
 from collections.abc import Callable
 from typing import Any
@@ -29,6 +31,38 @@ _ATTACH = 24
 
 _KEYWORDS = {"current_date": "date", "current_time": "time", "current_timestamp": "datetime"}
 
+SHARED_TRANSACTION = (
+    "Two callers are within one transaction, because a served database is one connection. A real "
+    "database would keep them apart. Give q.role a class with one method for each transaction."
+)
+
+
+class Transaction:
+    """The open transaction of a served connection, and the callers that have taken part in it."""
+
+    def __init__(self) -> None:
+        self._callers: set[Any] = set()
+        self._is_relied_on = False
+
+    def is_shared(self, served: Any, caller: int, request: Any) -> bool:
+        """Notes a request. Returns true if it mixes the work of callers that rely on isolation."""
+        if not any(base.__module__ == "sqlite3" for base in type(served).__mro__):
+            return False
+        if not served.in_transaction:
+            self._callers.clear()
+            self._is_relied_on = False
+
+        # A caller that has restarted would have a new connection.
+        boot = request.number[0] if request.number else None
+        self._callers.add((caller, boot))
+
+        # Python begins a transaction at each write. Unless code asks for one or rolls it back, it
+        # is as if each statement were committed at once.
+        is_sql = request.method.startswith("execute") and request.arguments
+        command = str(request.arguments[0]) if is_sql else request.method
+        self._is_relied_on |= bool(re.match(r"\s*(begin|savepoint|rollback)\b", command, re.I))
+        return self._is_relied_on and len(self._callers) > 1
+
 
 def confine(connection: Any, connect: Any, refuse_file: Callable[[], Any]) -> None:
     """Lets a connection use `time.time` and `os.urandom`, and attach no file.
@@ -37,8 +71,10 @@ def confine(connection: Any, connect: Any, refuse_file: Callable[[], Any]) -> No
     """
 
     def date_function(name: str, *arguments: Any) -> Any:
-        if len(arguments) == _DATE_FUNCTIONS[name]:
-            arguments += ("now",)
+        # Without a time, or with only the modifier "subsec" in its place, the time is now.
+        position = _DATE_FUNCTIONS[name]
+        if len(arguments) == position or str(arguments[position]).lower().startswith("subsec"):
+            arguments = (*arguments[:position], "now", *arguments[position:])
         values = [_now() if str(value).lower() == "now" else value for value in arguments]
         # This connection has lost SQLite's own function, so another one computes the result.
         with contextlib.closing(connect(":memory:")) as other:
@@ -73,4 +109,5 @@ def _now() -> str:
 
 
 def _random_integer() -> int:
-    return int.from_bytes(os.urandom(8), "big", signed=True)
+    # A wider range would count as that of an id, and `order by random()` would have one order.
+    return random.randrange(-(2**60), 2**60)

@@ -21,6 +21,7 @@ import hashlib
 import inspect
 import linecache
 import os
+import re
 import sys
 import sysconfig
 from collections.abc import Callable
@@ -28,13 +29,14 @@ from typing import Any, NoReturn
 
 from . import _core, _virtual
 from ._anonymous import Machine, machine
-from ._api import Protocol
+from ._api import Protocol, Service
 from ._automaton import automaton
 from ._declaration import REPLAY_SETTINGS, Declaration, roots_of
 from ._driver import Driver, growth_error
-from ._errors import NeedsNumbers, NeedsReplay, Place, ProtocolError, QuestionError
+from ._errors import NeedsNumbers, NeedsReplay, Place, ProtocolError, QuestionError, UnfinishedError
 from ._inspection import Inspection, instructions
 from ._instants import Clocks
+from ._module_state import ModuleState
 from ._places import shown
 from ._properties import read_properties
 from ._replay import Histories
@@ -45,6 +47,9 @@ REPLAY_BOUND_MAX = 1000
 
 #: If a search is inconclusive and an attribute has had this many counts, that is the reason.
 SUSPICIOUS_COUNTS = 100
+
+#: The most variables of packages that a note lists.
+NAMES_SHOWN_MAX = 3
 
 
 class Subject(Declaration):
@@ -110,6 +115,9 @@ class Subject(Declaration):
         """Reads all that depends on which roles are replayed."""
         super().__init__(cls, name, overrides, self._replayed)
         self._replay_packages()
+        self._watch_modules()
+        #: The variables that got a random value or a time when their modules were imported.
+        self._drawn = self.inspection.drawn_at_import() if self.has_tasks else []
         self.is_only_sampled = self._why_sampled() is not None
         if self.is_only_sampled and self.clocks is None:
             self.clocks = str(Clocks())
@@ -133,6 +141,18 @@ class Subject(Declaration):
         self.drivers: list[Driver] = []
         #: The traceback of the exception that the verdict shows.
         self.traceback: str | None = None
+
+    def _watch_modules(self) -> None:
+        roots = [root for role in (self.members, *self.roles) for root in roots_of(role)]
+        self.module_state = ModuleState(self.inspection, roots)
+
+    def _refuse_drawn(self, n: int) -> None:
+        """Refuses a value from an import, unless it is random and only one boot would draw it."""
+        callers = [role for role in self.roles if not issubclass(role.cls, Service)]
+        is_repeated = any(role.restarts or role.count > 1 for role in (self.members, *self.roles))
+        for drawn in self._drawn:
+            if drawn.is_time or n > 1 or callers or is_repeated:
+                raise drawn.error()
 
     def _replay_packages(self) -> None:
         """Raises `NeedsReplay` for a served object that may be more than its attributes."""
@@ -188,6 +208,7 @@ class Subject(Declaration):
         """Ends all that a replay has left running or has replaced, after the check."""
         self.histories.close()
         _virtual.uninstall()
+        self._watch_modules()
 
     def _replay_bounds(self, settings: list[tuple[str, str]]) -> list[int]:
         """Returns the values of `REPLAY_SETTINGS`, given the names and the texts of `--set`."""
@@ -229,6 +250,7 @@ class Subject(Declaration):
         self, n: int, f: int, values: int, rounds: int | None, settings: Any, model: Any
     ) -> Driver:
         """Makes a driver, and keeps it for the audit in `conclude`. `entry.rs` calls it."""
+        self._refuse_drawn(n)
         parameters = self._parameter_values(settings)
         bounds = self._replay_bounds(settings)
         driver = Driver(self, n, f, values, rounds, None, parameters, model, bounds)
@@ -332,6 +354,8 @@ class Subject(Declaration):
         is_violated = outcome == "violated"
         for driver in self.drivers:
             driver.audit(is_violated)
+        if outcome == "no-violation":
+            self._refuse_unjudged_liveness()
 
         notes = []
         if outcome == "inconclusive" and counter:
@@ -340,6 +364,8 @@ class Subject(Declaration):
                 growth = growth_error(self, attribute, "values", count)
                 place = f" See line {growth.lineno}." if growth.lineno else ""
                 notes.append(growth.message + place)
+
+        notes += self._notes_on_modules()
 
         # A counterexample stands whatever was left out of the search.
         if not is_violated:
@@ -352,6 +378,29 @@ class Subject(Declaration):
                 notes.append(traceback)
                 break
         return notes
+
+    def _refuse_unjudged_liveness(self) -> None:
+        """Refuses to say that liveness was tested, if runs may have been cut off before it was due.
+
+        A process that polls for ever would otherwise pass, because no run lasts for a whole day.
+        """
+        endless = set().union(*(driver.replayer.endless for driver in self.drivers))
+        if self.has_open_recovery and endless:
+            raise UnfinishedError(
+                f"Liveness was not judged, because a random run went on after {min(endless)}, and "
+                "may never make progress. Say in the class how long progress may take after the "
+                "last fault, as in recovery_ms = 10_000. That should be at most a few dozen pauses "
+                "of the code, because longer runs are cut off."
+            )
+
+    def _notes_on_modules(self) -> list[str]:
+        """Names the variables of packages that processes have changed, and so did not share."""
+        names = sorted(self.module_state.changed_names)
+        if not names:
+            return []
+        more = f" and {len(names) - NAMES_SHOWN_MAX} more" if len(names) > NAMES_SHOWN_MAX else ""
+        listed = ", ".join(names[:NAMES_SHOWN_MAX]) + more
+        return [f"As real processes would, each had its own {listed}, which a crash resets."]
 
     def _limits_of_search(self) -> list[str]:
         """Returns a sentence for each way in which the package has tried less than all."""
@@ -384,7 +433,9 @@ class Subject(Declaration):
         settings = []
         if any("is busy" in bound for bound in bounds):
             settings.append("max_overlaps")
-        if any("is busy" not in bound and " values of " not in bound for bound in bounds):
+        if any(
+            "is busy" not in bound and not re.match(r"\d+ values? of ", bound) for bound in bounds
+        ):
             settings.append("max_iterations")
         advice = f" To search further, raise {' or '.join(settings)}." if settings else ""
         return [f"{replayed}, which cannot cover endless runs.{advice}"]

@@ -8,19 +8,18 @@ from __future__ import annotations
 
 import asyncio
 import hashlib
-import itertools
 import random
 from collections.abc import Sequence
 from typing import Any, NoReturn
 
 from . import _virtual
-from ._api import Service, Step
+from ._api import Step
 from ._errors import NeedsNumbers, ProtocolError
 from ._handlers import Handlers
 from ._instants import reading_of, suspend
-from ._places import is_library_running, running_place, shown
+from ._places import running_place, shown
 from ._replay_bounds import Bounds, Counts
-from ._timeline import Bound, Timeline
+from ._timeline import BOOT, Bound, Timeline
 
 #: The ticks of the engines in a second.
 TICKS = 1_000_000
@@ -33,9 +32,6 @@ LONG_WAIT_TICKS = 3600 * TICKS
 #: process also starts a little after that of the one before.
 RESTART_TICKS = 30 * 86_400 * TICKS
 SKEW_TICKS = 7
-
-#: A number for each replay of each process.
-_serials = itertools.count()
 
 
 def read_engine_clock(step: Step) -> int:
@@ -62,6 +58,8 @@ class Surroundings(_virtual.World):
         # Real clocks never agree to the microsecond, and some code makes its ids from a reading.
         restarts = boot - has_booted
         self.timeline = Timeline(restarts * RESTART_TICKS + me * SKEW_TICKS)
+        #: What a bound on the values of the clock must add.
+        self._since_crash = " (a month after a crash)" if restarts else ""
         #: Whether timers and messages keep to durations that the engines follow.
         self._is_timed = handlers.is_synchronous or handlers.has_clocks
         #: Whether each reading is a `float`, and whether the engines give its number.
@@ -72,13 +70,12 @@ class Surroundings(_virtual.World):
         self._read_ticks = 0
         #: Whether code has got the number of a time, which later readings must not fall behind.
         self._has_shown_time = False
+        self._has_shown_boot = False
         # Under synchrony a restart comes at a time that only the engines know.
         if has_booted or (restarts and self._is_timed):
             self.timeline.advance()
         self._id_count = 0
-        self._is_service = issubclass(handlers.roles[me].cls, Service)
-        self._serial = next(_serials)
-        self._seeded: set[random.Random] = set()
+        self._seeded: dict[random.Random, random.Random] = {}
         self._caches: dict[Any, Any] = {}
 
         #: The errors for what the code has dropped without awaiting it, in the latest callback.
@@ -127,6 +124,11 @@ class Surroundings(_virtual.World):
         return _virtual.Time(self, {self.timeline.now: 1}, start + self.timeline.elapsed / TICKS)
 
     def seconds_at(self, moment: int) -> float:
+        # A boot has only one time, so a proof does not cover a quick restart or a late start.
+        if moment == BOOT and not self._has_shown_boot and self._can_choose():
+            self._has_shown_boot = True
+            self._pick("any_of", [None], [None], "value of the clock", self._since_crash)
+
         self._has_shown_time = True
         earliest, latest = self.timeline.span(moment)
         if earliest == latest:
@@ -141,7 +143,7 @@ class Surroundings(_virtual.World):
             longest = int(min(latest - earliest, LONG_WAIT_TICKS))
             between = [longest // divisor for divisor in (2, 10, 100, 1000)]
             waits = (SHORT_WAIT_TICKS, longest)
-            ticks += self._pick("any_of", waits, between, "values of the clock")
+            ticks += self._pick("any_of", waits, between, "values of the clock", self._since_crash)
         self.timeline.fix(moment, ticks)
         return ticks / TICKS
 
@@ -176,30 +178,32 @@ class Surroundings(_virtual.World):
     def choose(self, options: Sequence[Any], others: Sequence[Any] = ()) -> Any:
         return self._pick("choose", options, others, "values of the random number")
 
-    def _pick(self, method: str, options: Sequence[Any], others: Sequence[Any], what: str) -> Any:
+    def _pick(
+        self,
+        method: str,
+        options: Sequence[Any],
+        others: Sequence[Any],
+        what: str,
+        remark: str = "",
+    ) -> Any:
         """Draws one of `options`, or goes beyond the bounds and takes one of the `others`."""
         index = self.step.pick(method, range(len(options) + bool(others)))
         if index < len(options):
             return options[index]
 
         # A second draw would multiply the steps that a search makes only to drop them.
-        self.counts.exceed(f"{len(options)} {what} at {shown(running_place())}")
+        self.counts.exceed(f"{len(options)} {what} at {shown(running_place())}{remark}")
         return others[(self.timeline.now + len(self.step.draws) + self._me) % len(others)]
 
     def unique_bytes(self, count: int) -> bytes:
         self._id_count += 1
         seed = f"{self._me} {self.boot} {self._id_count}"
-
-        # A fake may keep its data in a table of its module, under an id that it draws when it is
-        # made, as fakeredis does. With equal ids, all replays would then share one server.
-        if self._is_service and self.step.handler == "start" and is_library_running():
-            seed += f" {self._serial}"
         return hashlib.shake_128(seed.encode()).digest(count)
 
     def process_id(self) -> int:
         return 1000 * (self._me + 1) + self.boot
 
-    def seeded(self) -> set[random.Random]:
+    def seeded(self) -> dict[random.Random, random.Random]:
         return self._seeded
 
     def caches(self) -> dict[Any, Any]:

@@ -14,6 +14,9 @@ import collections
 import math
 from typing import NamedTuple
 
+#: The moment of the boot.
+BOOT = 1
+
 #: No run takes longer than ten years. So a check of a deadline against a huge limit is no choice.
 _TICKS_MAX = 10 * 365 * 86_400 * 1_000_000
 
@@ -34,15 +37,15 @@ class Timeline:
     """The moments of one process since a boot, and the bounds between them."""
 
     def __init__(self, boot_ticks: int) -> None:
-        #: The latest moment. The first is that of the boot.
-        self.now = 1
+        #: The latest moment.
+        self.now = BOOT
         #: The ticks that have passed since that moment, while the code has run.
         self.elapsed = 0
         #: For each moment, the others that are at most so many ticks after it.
         self._edges: dict[int, dict[int, int]] = collections.defaultdict(dict)
         #: The moments whose times are known.
         self._fixed: dict[int, int] = {0: 0}
-        self.fix(1, boot_ticks)
+        self.fix(BOOT, boot_ticks)
 
     def advance(self) -> None:
         """Adds a moment, which is later than all others."""

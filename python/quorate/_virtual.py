@@ -36,6 +36,7 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn
 
 from . import _sqlite
+from ._errors import is_library
 from ._timeline import Bound
 
 #: What `time.time()` and `time.monotonic()` return at the first boot, in seconds.
@@ -84,6 +85,8 @@ _ADVICE = {
     "starts a thread": "A check cannot order threads, so call the function directly.",
     "changes a real file": f"Keep the data in a q.durable attribute. Or: {_USE_SERVICE}",
     "changes what all processes share": "Do that before the check.",
+    "opens a database that all replays would share": "Leave out cache=shared.",
+    "opens a database with the real clock": "Call sqlite3.connect.",
 }
 
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
@@ -120,8 +123,8 @@ class World:
         """Returns the result of `os.getpid()`, by which libraries tell their instances apart."""
         raise NotImplementedError
 
-    def seeded(self) -> set[random.Random]:
-        """Returns the generators to which this process has given a seed. Those are not virtual."""
+    def seeded(self) -> dict[random.Random, random.Random]:
+        """Returns this process's real generator for each one to which it has given a seed."""
         raise NotImplementedError
 
     def caches(self) -> dict[Any, Any]:
@@ -466,6 +469,27 @@ def _as_completed(_: World, fs: Any, **options: Any) -> Any:
     return _real("as_completed")(list(map(asyncio.ensure_future, fs)), **options)
 
 
+def _rebound(method: Any) -> _StandIn:
+    """Returns a stand-in for a bound method, which calls the present method of that name."""
+
+    def call(_: World, *arguments: Any, **keywords: Any) -> Any:
+        return getattr(method.__self__, method.__name__)(*arguments, **keywords)
+
+    return _StandIn(method, call)
+
+
+def _kept_clocks() -> list[_StandIn]:
+    """Returns a stand-in for each `datetime.now` that was looked up before the check.
+
+    `partial(datetime.now, UTC)` has one, and calls it from C, where `catch_escapes` sees nothing.
+    """
+    stand_ins = []
+    for method in gc.get_referrers(datetime.datetime):
+        if type(method) is types.BuiltinMethodType and method.__name__ in ("now", "utcnow"):
+            stand_ins.append(_rebound(method))
+    return stand_ins
+
+
 def _real(name: str) -> Any:
     """Returns a real function. A variable that held it would get the stand-in, like any other."""
     return next(stand_in.real for stand_in in _stand_ins() if stand_in.real.__name__ == name)
@@ -480,8 +504,6 @@ def _stand_ins() -> tuple[_StandIn, ...]:
         _StandIn(time.sleep, _sleep),
         _StandIn(os.urandom, _bytes),
         _StandIn(os.getpid, lambda world: world.process_id()),
-        _StandIn(random.random, _fraction),
-        _StandIn(random.getrandbits, _bits),
         _StandIn(
             _thread.start_new_thread, lambda world, *_: refuse_outside(world, "starts a thread")
         ),
@@ -490,6 +512,9 @@ def _stand_ins() -> tuple[_StandIn, ...]:
         _StandIn(time.strftime, _strftime),
         _StandIn(time.asctime, _asctime),
     ]
+    # These were bound to the generator of the module before its class got other methods.
+    for name in ("random", "getrandbits", "seed", "getstate", "setstate"):
+        stand_ins.append(_rebound(getattr(random, name)))
     for name in ("monotonic", "perf_counter", "process_time"):
         stand_ins.append(_StandIn(getattr(time, name), _clock(MONOTONIC_START)))
         stand_ins.append(_StandIn(getattr(time, f"{name}_ns"), _clock_ns(MONOTONIC_START)))
@@ -518,29 +543,49 @@ def _random_method(real: Any, virtual: Callable[..., Any]) -> Callable[..., Any]
 
     def draw(world: World, generator: random.Random, *arguments: Any) -> Any:
         if generator in world.seeded():
-            return real(generator, *arguments)
+            return real(world.seeded()[generator], *arguments)
         return virtual(world, *arguments)
 
     return _method(real, draw)
 
 
+def _private_generator(world: World, generator: random.Random) -> random.Random:
+    """Returns the generator that keeps a seed for one process, since all may share `generator`."""
+    if generator not in world.seeded():
+        private = type(generator).__new__(type(generator))
+        world.seeded().update({generator: private, private: private})
+    return world.seeded()[generator]
+
+
 def _seed(real: Any) -> Callable[..., Any]:
     def seed(world: World, generator: random.Random, a: Any = None, version: int = 2) -> None:
-        real(generator, a, version)
+        generator.gauss_next = None  # type: ignore[attr-defined]
         if a is None:
-            world.seeded().discard(generator)
+            world.seeded().pop(generator, None)
         else:
-            world.seeded().add(generator)
+            real(_private_generator(world, generator), a, version)
 
     return _method(real, seed)
 
 
+def _getstate(real: Any) -> Callable[..., Any]:
+    return _method(real, lambda world, generator: real(world.seeded().get(generator, generator)))
+
+
 def _setstate(real: Any) -> Callable[..., Any]:
     def setstate(world: World, generator: random.Random, state: Any) -> None:
-        real(generator, state)
-        world.seeded().add(generator)
+        real(_private_generator(world, generator), state)
 
     return _method(real, setstate)
+
+
+def _wait(world: World, _: threading.Condition, timeout: float | None = None) -> bool:
+    if timeout is None or timeout > 0:
+        world.refuse(
+            "This blocks until another thread acts, and a check has none. Use a call that returns "
+            "at once, such as lpop for blpop or get_nowait for get, and repeat it after a sleep."
+        )
+    return False
 
 
 def _refusing(real: Any, what: str) -> Callable[..., Any]:
@@ -555,6 +600,7 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
         yield generator, "getrandbits", _random_method(generator.getrandbits, _bits)
         yield generator, "_randbelow", _random_method(generator._randbelow, _below)
     yield random.Random, "seed", _seed(random.Random.seed)
+    yield random.Random, "getstate", _getstate(random.Random.getstate)
     yield random.Random, "setstate", _setstate(random.Random.setstate)
 
     # No event is audited if a socket or a thread that exists already is used.
@@ -564,6 +610,8 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
     yield threading.Thread, "start", _refusing(threading.Thread.start, "starts a thread")
     pool = concurrent.futures.ThreadPoolExecutor
     yield pool, "submit", _refusing(pool.submit, "starts a thread")
+    # Events and queues of threads wait by this method too.
+    yield threading.Condition, "wait", _method(threading.Condition.wait, _wait)
 
     warn = vars(warnings)["_warn_unawaited_coroutine"]
 
@@ -646,12 +694,22 @@ def _replace_references(replacements: dict[int, Any], old: list[Any]) -> None:
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))
 
 
+def _fault_of_database(file: Any, caller: types.CodeType) -> str | None:
+    """Returns how a connection to SQLite would reach the outside, if it would."""
+    if not _sqlite.is_in_memory(file):
+        return "changes a real file"
+    if "cache=shared" in str(file):
+        return "opens a database that all replays would share"
+    is_confined = caller is _connect.__code__ or caller.co_filename == _sqlite.__file__
+    return None if is_confined else "opens a database with the real clock"
+
+
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     """Refuses an event before it reaches the outside. Python calls it for every event."""
     if event == "open":
         what = "changes a real file" if arguments[2] & _WRITING else None
     elif event == "sqlite3.connect":
-        what = None if _sqlite.is_in_memory(arguments[0]) else "changes a real file"
+        what = _fault_of_database(arguments[0], sys._getframe(1).f_code)
     else:
         what = _OUTSIDE.get(event)
 
@@ -710,14 +768,14 @@ def _install_functions() -> None:
     undo.callback(_set_in_datetime, {name: vars(datetime.datetime)[name] for name in methods})
     _set_in_datetime(methods)
 
-    undo.callback(_swap_functions, to_real=True)
-    _swap_functions(to_real=False)
+    stand_ins = [*_stand_ins(), *_kept_clocks()]
+    undo.callback(_swap_functions, stand_ins, to_real=True)
+    _swap_functions(stand_ins, to_real=False)
     _installed.append(undo)
 
 
-def _swap_functions(to_real: bool) -> None:
+def _swap_functions(stand_ins: list[_StandIn], to_real: bool) -> None:
     """Replaces the real functions by their stand-ins, or the other way round."""
-    stand_ins = _stand_ins()
     if to_real:
         _replace_references(
             {id(stand_in): stand_in.real for stand_in in stand_ins}, list(stand_ins)
@@ -743,24 +801,48 @@ def _real_readers() -> dict[int, str]:
     return {id(real): real.__name__ for real in reals if real.__name__ not in converters}
 
 
-def catch_escapes(frame: types.FrameType, event: str, function: Any) -> None:
-    """Refuses a call of a real clock that no stand-in has replaced. It is for `sys.setprofile`.
+def real_reader(function: Any) -> str | None:
+    """Returns the name of a built-in function if it reads the real clock, or real chance."""
+    if type(function) is not types.BuiltinFunctionType:
+        return None
+    if function.__name__ in ("now", "utcnow"):
+        return "datetime.now" if function.__self__ is datetime.datetime else None
+    if function.__name__ in ("clock_gettime", "clock_gettime_ns", "getrandom"):
+        return function.__name__
+    return _real_readers().get(id(function))
+
+
+def escape_message(subject: str, name: str) -> str:
+    """Returns the refusal of a `real_reader`. `subject` says who calls it."""
+    return (
+        f"{subject} calls the real {name}, which a check cannot replace here. Call time.time, "
+        "datetime.now or os.urandom by its name, as in lambda: datetime.now()."
+    )
+
+
+def _refuse_hash(frame: types.FrameType) -> None:
+    """Refuses `hash` in the user's code, except where it serves a set or a dict."""
+    code = frame.f_code
+    is_harmless = code.co_name == "__hash__" or is_library(code.co_filename)
+    world = None if is_harmless else _world()
+    if world is not None:
+        world.refuse(
+            "The hash of a string differs from one real process to the next, whereas all processes "
+            "of a check would agree on it. Use zlib.crc32 or hashlib."
+        )
+
+
+def catch_escapes(frame: types.FrameType, function: Any) -> None:
+    """Refuses a call of a real clock that no stand-in has replaced. `function` is one in C.
 
     A search takes almost no real time, so code that reads such a clock would never see a deadline
     pass, and would look safer than it is.
     """
-    if event != "c_call":
-        return
-    name = _real_readers().get(id(function))
-    if name is None and function.__name__ in ("now", "utcnow"):
-        owner = getattr(function, "__self__", None)
-        name = "datetime.now" if owner is datetime.datetime else None
-    elif function.__name__ in ("clock_gettime", "clock_gettime_ns", "getrandom"):
-        name = function.__name__
+    if function is hash:
+        _refuse_hash(frame)
 
-    world = _world() if name else None
-    if world is not None:
-        world.refuse(
-            f"This calls the real {name}, which a check cannot replace here. Call time.time, "
-            "datetime.now or os.urandom by its name, as in lambda: datetime.now()."
-        )
+    name = real_reader(function)
+    if name is not None:
+        world = _world()
+        if world is not None:
+            world.refuse(escape_message("This", name))

@@ -300,6 +300,8 @@ while not await self.store.echo(self.any_of([False, True])):
 
 SAFE = "def invariant_done(self): return self.outcomes in ((), (None,))"
 
+DONE = "def eventually_always_done(self): return bool(self.outcomes)"
+
 
 def test_a_verdict_names_the_loop_that_it_has_bounded(program):
     verdict = q.check(program(POLLING, SAFE))
@@ -315,10 +317,20 @@ def test_a_bound_on_a_loop_is_no_deadlock_and_no_proof_of_liveness(program):
     assert not q.check(program(POLLING, ends)).violated
 
     # `any_of` may say no for ever.
-    verdict = q.check(
-        program(POLLING, "def eventually_always_done(self): return bool(self.outcomes)")
-    )
-    assert verdict.requirements["done"] != "proved" or verdict.bounds, verdict
+    with pytest.raises(q.UnfinishedError, match="Liveness was not judged"):
+        q.check(program(POLLING, DONE))
+
+
+def test_a_process_that_may_poll_for_ever_does_not_pass_for_live(program):
+    # The runs that poll are cut off, and the others once gave "no violation in 126 random runs".
+    body = """
+    is_lucky = random.randrange(2)
+    while not await self.store.echo(is_lucky):
+        await asyncio.sleep(10)
+    """
+    with pytest.raises(q.UnfinishedError, match="program0.py:20.*recovery_ms"):
+        q.check(program(body, DONE))
+    assert q.check(program(body, f"{DONE}\nrecovery_ms = 20_000")).violated == ["done"]
 
 
 def test_random_runs_go_beyond_the_bounds(program):
@@ -410,6 +422,48 @@ def test_a_cancellation_can_come_at_a_sleep_of_no_time(program):
     assert q.check(program(body, members)).violated == ["no-deadlock"]
 
 
+@pytest.mark.parametrize(
+    ("release", "is_right"),
+    [("{}", False), ("asyncio.gather({})", False), ("asyncio.shield({})", True)],
+)
+def test_a_cancelled_call_may_never_have_been_sent(release, is_right, program):
+    # On reliable links each call once arrived, so a release seemed to need no shield.
+    call = release.format("self.locks.put('released', True)")
+    members = """
+    max_cancellations, locks = 1, q.role(q.services.KeyValueStore)
+    @staticmethod
+    def is_final(locks): return "released" in locks.data
+    """
+    verdict = q.check(program(f"try: await asyncio.sleep(1)\nfinally: await {call}", members))
+    assert verdict.proved == is_right
+    assert is_right or "cancel on_input before a call is sent" in str(verdict)
+
+
+def test_a_reply_can_come_between_a_plain_handler_and_the_task_that_it_wakes(program):
+    members = """
+    log = ""
+    def start(self): self.poked = asyncio.Event()
+    def on_message(self, sender, message):
+        self.log += "poke "
+        self.poked.set()
+    def invariant_apart(self): return self.outcomes != ("poke reply wake ",)
+    """
+    body = """
+    async def sleeper():
+        await self.poked.wait()
+        self.log += "wake "
+    task = asyncio.create_task(sleeper())
+    q.spawn(self.poker.poke())
+    await self.store.echo(0)
+    self.log += "reply "
+    await task
+    return self.log
+    """
+    top = "class Poker(q.Service):\n    def poke(self): self.send(self.caller, 'poke')"
+    members = f"{textwrap.dedent(members)}poker = q.role(Poker)"
+    assert q.check(program(body, members, top)).violated == ["apart"]
+
+
 def test_a_cancellation_may_never_come(program):
     members = "max_cancellations = 1\ndef eventually_always_over(self): return not self.suspended()"
     assert q.check(program("await asyncio.Event().wait()", members)).violated == ["over"]
@@ -427,6 +481,10 @@ def test_a_cancellation_may_never_come(program):
         ("open(FILE, 'w')", "changes a real file"),
         ("sqlite3.connect(FILE)", "changes a real file"),
         ("sqlite3.connect(':memory:').execute(f'attach {FILE!r} as x')", "changes a real file"),
+        ("sqlite3.Connection(':memory:')", "with the real clock"),
+        ("sqlite3.connect('file:x?mode=memory&cache=shared', uri=True)", "all replays would share"),
+        ("threading.Event().wait()", "blocks until another thread"),
+        ("hash('user') % 2", "differs from one real process to the next"),
         ("time.sleep(1)", "blocks all tasks"),
         ("ESCAPED[0]()", "the real time"),
     ],
@@ -486,6 +544,81 @@ def test_a_date_that_is_read_in_c_is_virtual_too(today, assert_outcomes):
 @pytest.mark.parametrize("draw", ["random.getrandbits(32)", "os.urandom(1)[0]"])
 def test_a_random_number_that_may_pick_a_shard_is_both_even_and_odd(draw, assert_outcomes):
     assert_outcomes(f"return {draw} % 2", [0, 1], is_bounded=True)
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        "now = functools.partial(datetime.datetime.now, datetime.timezone.utc)",
+        "now = datetime.datetime.now",
+    ],
+)
+def test_a_clock_that_was_looked_up_on_import_is_virtual_too(top, program):
+    # A partial function read the real clock unseen, so no deadline ever passed.
+    body = "start = now()\nawait asyncio.sleep(100)\nassert (now() - start).total_seconds() < 60"
+    assert q.check(program(body, SAFE, top)).violated == ["no-exception"]
+
+
+def test_a_verdict_says_that_a_boot_has_only_one_time(program):
+    # Two boots within one second get the same epoch, and no search tries that.
+    members = """
+    epoch = q.durable(0)
+    def start(self):
+        assert int(time.time()) > self.epoch
+        self.epoch = int(time.time())
+    """
+    verdict = q.check(program("pass", textwrap.dedent(members) + SAFE))
+    assert "1 value of the clock at program0.py:15 (a month after a crash)" in verdict.bounds[-1]
+    assert "its clock is never set back" in verdict.assumes
+
+
+def test_a_seed_decides_what_the_functions_of_random_return(assert_outcomes):
+    # Code that gives a seed to the module once got new results all the same.
+    body = """
+    draws = []
+    for _ in range(2):
+        random.seed(7)
+        await self.store.echo(0)
+        draws.append((random.random(), random.choice("abc"), random.getrandbits(128)))
+    return draws[0] == draws[1]
+    """
+    assert_outcomes(body, [True])
+
+
+def test_the_spare_number_of_gauss_does_not_reach_another_replay(program):
+    body = "await asyncio.gather(self.store.echo(random.gauss(0, 1)), self.store.echo(0))"
+    assert q.check(program(body, SAFE)).proved
+
+
+def test_sql_can_put_its_rows_in_either_random_order(assert_outcomes):
+    query = "select * from (select 1 union select 2) order by random()"
+    body = f"return sqlite3.connect(':memory:').execute({query!r}).fetchone()[0]"
+    assert_outcomes(body, [1, 2], is_bounded=True)
+
+
+@pytest.mark.parametrize("statement", ["begin immediate", "rollback"])
+def test_two_callers_cannot_share_the_transaction_of_a_served_connection(statement, write):
+    # One caller's rollback undid the insert of the other, which no real database does.
+    source = f"""
+        import sqlite3
+
+        def database():
+            connection = sqlite3.connect(":memory:")
+            connection.execute("create table seats (owner)")
+            return connection
+
+        class Booker(q.Protocol, n=2, f=0):
+            db, links = q.role(database), "reliable"
+
+            async def on_input(self):
+                statements = ["insert into seats values (1)", {statement!r}]
+                for statement in sorted(statements):
+                    await self.db.execute(statement)
+        """
+    booker = load(str(write(source)), "Booker")
+    with pytest.raises(q.ProtocolError, match="Two callers are within one transaction"):
+        q.check(booker, require="no-exception")
+    assert q.check(booker, n=1, require="no-exception").proved
 
 
 def test_a_loop_that_spins_until_a_deadline_ends(program):

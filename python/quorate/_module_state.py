@@ -1,0 +1,503 @@
+"""Gives each replayed process its own copy of what packages keep in their modules and classes.
+
+Real processes share no memory, whereas all processes of a check, and all their replays, run in one
+interpreter. The user's code may not change what they share (`_inspection.py`). But packages keep
+caches, registries and singletons, and the user cannot rewrite those.
+
+So before a function first runs, all that it can reach by the names in its code is *watched*. The
+*changes* that a process makes there are undone when its step ends, and are made again when its next
+step begins. Objects that it has made itself can be reached only through those changes, so they need
+no copy. What an import does is no change, because it happens only once.
+"""
+
+from __future__ import annotations
+
+import collections
+import contextlib
+import enum
+import functools
+import gc
+import itertools
+import logging
+import operator
+import random
+import sys
+import threading
+import types
+import weakref
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from typing import Any
+
+from . import _virtual
+from ._errors import TEST_TOOLS, ProtocolError, is_of_python
+from ._inspection import Inspection, closure
+from ._objects import slots_of
+
+#: It stands for an attribute that is not set.
+_MISSING = object()
+
+#: The objects that lead to no state of a package. A logger would lead to all other loggers.
+_ENDS = (
+    *(int, float, str, bytes, type(None), enum.Enum),
+    *(logging.Logger, logging.Handler, threading.Thread),
+    *(types.ModuleType, types.CodeType, types.FrameType, types.GeneratorType, types.CoroutineType),
+)
+
+
+class _Watched:
+    """A mutable object, with the content that it has outside of all processes."""
+
+    def __init__(self, holder: Any, name: str) -> None:
+        self.holder = holder
+        #: The variable through which it was found, such as "cachetools.keys._kwmark".
+        self.name = name
+        self.first = self.content()
+
+    def content(self) -> Any:
+        """Returns a shallow copy of the present content."""
+        raise NotImplementedError
+
+    def views(self) -> Iterable[Iterable[Any]]:
+        """Returns iterables that give the present content whenever they are read."""
+        raise NotImplementedError
+
+    def undo(self) -> Any:
+        """Puts the first content back. Returns the change, or `None` if there was none."""
+        raise NotImplementedError
+
+    def redo(self, change: Any) -> None:
+        """Makes a change that `undo` has returned."""
+        raise NotImplementedError
+
+    def names_of(self, change: Any) -> list[str]:
+        """Returns the variables that a change concerns."""
+        return [self.name]
+
+
+class _Container(_Watched):
+    """A dict, a list, a set or a deque. A change is its whole content."""
+
+    def __init__(self, holder: Any, name: str) -> None:
+        # The methods of a subclass may do anything, so those of the built-in type are used.
+        kinds = (collections.OrderedDict, dict, list, set, collections.deque)
+        self._kind: Any = next(kind for kind in kinds if issubclass(type(holder), kind))
+        super().__init__(holder, name)
+
+    def content(self) -> list[Any]:
+        if issubclass(self._kind, dict):
+            return list(itertools.chain.from_iterable(self._kind.items(self.holder)))
+        return list(self._kind.__iter__(self.holder))
+
+    def views(self) -> Iterable[Iterable[Any]]:
+        if issubclass(self._kind, dict):
+            return self._kind.keys(self.holder), self._kind.values(self.holder)
+        return (self.holder,)
+
+    def undo(self) -> list[Any] | None:
+        content = self.content()
+        if self._kind is set:
+            # A set that is filled again may have another order.
+            is_same = set(map(id, content)) == set(map(id, self.first))
+        else:
+            is_same = _are_identical(content, self.first)
+        if is_same:
+            return None
+        self.redo(self.first)
+        return content
+
+    def redo(self, change: list[Any]) -> None:
+        self._kind.clear(self.holder)
+        if issubclass(self._kind, dict):
+            for key, value in zip(change[::2], change[1::2], strict=True):
+                self._kind.__setitem__(self.holder, key, value)
+        elif self._kind is set:
+            set.update(self.holder, change)
+        else:
+            self._kind.extend(self.holder, change)
+
+
+class _Namespace(_Watched):
+    """The globals of a module, a class, a `threading.local`, an outer variable, or some slots.
+
+    A change has only the names that differ, so it keeps what a later import adds to a module.
+    """
+
+    def _entries(self) -> Any:
+        cls: Any = type(self.holder)
+        if cls is dict:
+            return self.holder
+        if issubclass(cls, type | threading.local):
+            return vars(self.holder)
+
+        entries = {}
+        for name in ["cell_contents"] if cls is types.CellType else slots_of(cls):
+            with contextlib.suppress(AttributeError, ValueError):
+                entries[name] = object.__getattribute__(self.holder, name)
+        return entries
+
+    def content(self) -> dict[str, Any]:
+        return dict(self._entries())
+
+    def views(self) -> Iterable[Iterable[Any]]:
+        return (self._entries().values() if issubclass(type(self.holder), dict | type) else self,)
+
+    def __iter__(self) -> Iterator[Any]:
+        return iter(self.content().values())
+
+    def undo(self) -> dict[str, Any] | None:
+        entries = self._entries()
+        change = {}
+        for name in {*entries, *self.first}:
+            value = entries.get(name, _MISSING)
+            # Python itself adds some names, such as `__slotnames__`.
+            if value is not self.first.get(name, _MISSING) and not name.startswith("__"):
+                change[name] = value
+        self.redo({name: self.first.get(name, _MISSING) for name in change})
+        return change or None
+
+    def redo(self, change: dict[str, Any]) -> None:
+        cls = type(self.holder)
+        base: Any = type if issubclass(cls, type) else object
+        for name, value in change.items():
+            if cls is not dict and not issubclass(cls, threading.local):
+                if value is _MISSING:
+                    base.__delattr__(self.holder, name)
+                else:
+                    base.__setattr__(self.holder, name, value)
+            elif value is _MISSING:
+                del self._entries()[name]
+            else:
+                self._entries()[name] = value
+
+    def names_of(self, change: dict[str, Any]) -> list[str]:
+        if issubclass(type(self.holder), dict | type):
+            return [f"{self.name}.{name}" for name in change]
+        return [self.name]
+
+
+#: What one process has changed.
+Changes = dict[_Watched, Any]
+
+
+def _are_identical(first: list[Any], second: list[Any]) -> bool:
+    """Compares two lists without `==`, which could run any code and takes 1 for `True`."""
+    return len(first) == len(second) and all(map(operator.is_, first, second))
+
+
+def _is_standard(module: Any) -> bool:
+    """Returns true for the name of a module of Python's library."""
+    return str(module).partition(".")[0] in sys.stdlib_module_names
+
+
+def _is_ignored(module: Any) -> bool:
+    """Returns true for the name of a module whose objects belong to the check or to the test."""
+    return str(module).partition(".")[0] in (__package__, *TEST_TOOLS)
+
+
+class ModuleState:
+    """All that is watched in one check. Only the holder of `one_at_a_time` may use it."""
+
+    def __init__(self, inspection: Inspection, roots: Sequence[Any]) -> None:
+        """`roots` is all from which the code of the processes can be reached."""
+        self._inspection = inspection
+        # `random.gauss` makes two numbers at a time, and keeps one in the generator of its module.
+        self._roots = [(root, "") for root in roots] + [(random.gauss, "random.gauss")]
+        #: The variables that some process has changed.
+        self.changed_names: set[str] = set()
+        #: The names that predicates read without saying of which process, each with a predicate.
+        self._read_by_predicates: dict[str, str] = {}
+        #: The refusal of an object that keeps a real clock, if one was found.
+        self._escape: str | None = None
+
+        self._watched: list[_Watched] = []
+        #: Those that some process has changed, as an ordered set. Repeated steps change no others.
+        self._changed: dict[_Watched, None] = {}
+        #: The views of all that is watched, and what they give outside of all processes.
+        self._views: list[Iterable[Any]] = []
+        self._first: list[Any] = []
+
+        #: The objects and the code by address. They are kept, so that no address is used again.
+        self._visited: dict[int, Any] = {}
+        #: The globals of each module that code has used, by their address.
+        self._globals: dict[int, _Namespace] = {}
+        #: The caches in C that all processes still share, by the names of their variables.
+        self._caches: dict[str, list[Any]] = collections.defaultdict(list)
+        #: Each `itertools.count` with its variable and its first text. None can be set back.
+        self._counters: list[tuple[Any, str, str]] = []
+
+        #: The changes that are in place, or `None` outside of all processes.
+        self._current: Changes | None = None
+        #: The frame of the import that a step is making, and the changes of that step.
+        self._import: tuple[types.FrameType, Changes | None] | None = None
+        self._module_count = len(sys.modules)
+
+    @contextlib.contextmanager
+    def entered(self, changes: Changes, is_repeated: bool = False) -> Iterator[None]:
+        """Puts the changes of a process in place, and adds to them what the block changes.
+
+        If the block `is_repeated`, it does only what it has done before, which is quicker to undo.
+        """
+        # The stand-ins come first, because to install them changes the globals of many modules.
+        _virtual.install(self._inspection.cached_functions)
+        while self._roots:
+            self._visit(*self._roots.pop())
+
+        outer = self._current
+        self.switch_to(changes)
+        try:
+            yield
+        finally:
+            self._import = None
+            self.switch_to(outer, is_repeated)
+
+    @contextlib.contextmanager
+    def following(self, on_call: Callable[[types.CodeType], None] | None = None) -> Iterator[None]:
+        """Watches all that the code of a block can reach, and sees that it reads no real clock.
+
+        It is for code that runs for the first time, within `entered`.
+        """
+
+        def profile(frame: types.FrameType, event: str, argument: Any) -> None:
+            if event == "c_call":
+                _virtual.catch_escapes(frame, argument)
+            elif self._import is not None:
+                self._follow_import(frame, event)
+            elif event == "call":
+                if id(frame.f_code) not in self._visited:
+                    self._follow_call(frame)
+                if on_call:
+                    on_call(frame.f_code)
+
+        usual = sys.getprofile()
+        sys.setprofile(profile)
+        try:
+            yield
+        finally:
+            sys.setprofile(usual)
+
+    def switch_to(self, changes: Changes | None, is_repeated: bool = False) -> None:
+        """Undoes the changes that are in place, and makes others."""
+        has_imported = self._module_count != len(sys.modules)
+        self._module_count = len(sys.modules)
+
+        if self._current is not None:
+            self._current.clear()
+            self._undo(self._changed, self._current)
+            # An import that `following` has not seen must not be undone, because it happens once.
+            if not (is_repeated or has_imported or self._is_unchanged()):
+                self._undo(self._watched, self._current)
+                self._accept()
+        if has_imported:
+            self._accept()
+
+        self._current = changes
+        for watched, change in (changes or {}).items():
+            watched.redo(change)
+
+    def _is_unchanged(self) -> bool:
+        return _are_identical(list(itertools.chain.from_iterable(self._views)), self._first)
+
+    def _undo(self, candidates: Iterable[_Watched], changes: Changes) -> None:
+        """Undoes the changes to some objects, and adds them to `changes`."""
+        for watched in list(candidates):
+            change = watched.undo()
+            if change is not None:
+                changes[watched] = change
+                self._changed[watched] = None
+                self.changed_names.update(watched.names_of(change))
+
+    def _accept(self) -> None:
+        """Takes the present content of everything for its first. No changes may be in place."""
+        if self._is_unchanged():
+            return
+        self._first = list(itertools.chain.from_iterable(self._views))
+        for watched in list(self._watched):
+            watched.first = watched.content()
+            if isinstance(watched, _Container):
+                for part in watched.first:
+                    self._visit(part, watched.name)
+
+    def suspects(self) -> str:
+        """Returns a sentence, after a space, on the shared counters that have moved."""
+        names = sorted(name for counter, name, text in self._counters if repr(counter) != text)
+        if not names:
+            return ""
+        return f" All processes share the itertools.count in {', '.join(names)}, and it has moved."
+
+    def note_read(self, predicate: str, code: types.CodeType, is_of_one_process: bool) -> None:
+        """Notes that a predicate runs some code, while it has the objects of one process or not."""
+        # A method of a package's object may look into its module, where it finds the changes of
+        # its process. But if the predicate itself names such a variable, it names no process.
+        is_own = self._inspection.is_own(code.co_filename)
+        if is_own or not (is_of_one_process or is_of_python(code.co_filename)):
+            self._read_by_predicates.update(dict.fromkeys(code.co_names, predicate))
+
+    def check(self) -> None:
+        """Raises `ProtocolError` if code may read the real clock, or another process's variable."""
+        if self._escape:
+            raise ProtocolError(self._escape)
+
+        for name in sorted(self.changed_names):
+            predicate = self._read_by_predicates.get(name.rpartition(".")[2])
+            if predicate:
+                raise ProtocolError(
+                    f"{predicate} reads {name}, but each process has its own. Let a handler copy "
+                    "what the predicate needs into an attribute of self."
+                )
+
+    def _follow_import(self, frame: types.FrameType, event: str) -> None:
+        """Puts the changes of a step back in place once its import has ended."""
+        assert self._import is not None
+        import_frame, changes = self._import
+        if event == "return" and frame is import_frame:
+            self._import = None
+            self.switch_to(changes)
+
+    def _follow_call(self, frame: types.FrameType) -> None:
+        """Watches what a function can reach, before it runs for the first time."""
+        code = frame.f_code
+        if code.co_name == "_find_and_load" and is_of_python(code.co_filename):
+            self._import = frame, self._current
+            self.switch_to(None)
+            return
+
+        self._visited[id(code)] = code
+        if is_of_python(code.co_filename) or _is_ignored(frame.f_globals.get("__name__")):
+            return
+        self._visit_globals(frame.f_globals, code.co_names)
+
+        # The function has not loaded any variable yet, so it will find the stand-ins.
+        names = (*code.co_names, *code.co_freevars)
+        caches = [cache for name in names for cache in self._caches.pop(name, ())]
+        if caches:
+            changes = self._current
+            self.switch_to(None)
+            _virtual.install(caches)
+            self._accept()
+            self.switch_to(changes)
+
+    def _visit_globals(self, variables: dict[str, Any], names: Sequence[str]) -> None:
+        """Visits the globals with some names, also in the modules that these names lead to."""
+        # A function may import a module for itself, by a full name or a relative one.
+        package = variables.get("__package__")
+        imported = [sys.modules.get(full) for name in names for full in (name, f"{package}.{name}")]
+        namespaces = [variables]
+        for module in imported:
+            self._add_module(module, namespaces)
+
+        for namespace in namespaces:
+            if id(namespace) not in self._globals:
+                watched = _Namespace(namespace, str(namespace.get("__name__")))
+                self._globals[id(namespace)] = watched
+                self._watch(watched)
+
+            # The present value of a variable may be an object that the running process has made.
+            watched = self._globals[id(namespace)]
+            for name in names:
+                self._add_module(watched.first.get(name), namespaces)
+                self._visit(watched.first.get(name), f"{watched.name}.{name}")
+
+    def _add_module(self, module: Any, namespaces: list[dict[str, Any]]) -> None:
+        """Adds the globals of a module to a list, unless it has them or they are Python's."""
+        if not issubclass(type(module), types.ModuleType):
+            return
+        name = str(vars(module).get("__name__"))
+        is_listed = any(vars(module) is namespace for namespace in namespaces)
+        if not (_is_standard(name) or is_listed or _is_ignored(name)):
+            namespaces.append(vars(module))
+
+    def _watch(self, watched: _Watched) -> None:
+        # A change to what the inspection watches is refused, so it must stay for that to see.
+        if self._inspection.watches(watched.holder):
+            return
+        self._watched.append(watched)
+        # The separator shows if an item moves from one list to the next.
+        views = [*watched.views(), (_MISSING,)]
+        self._views += views
+        self._first += itertools.chain.from_iterable(views)
+
+    def _visit(self, root: Any, root_name: str) -> None:
+        """Watches an object, and all that it refers to but the globals of functions."""
+        stack = [(root, root_name)]
+        while stack:
+            thing, name = stack.pop()
+            # `isinstance` would run code of the object, which may be a proxy.
+            cls = type(thing)
+            if cls is functools._lru_cache_wrapper and not _is_ignored(thing.__module__):
+                self._note_cache(thing, name)
+            if id(thing) in self._visited or issubclass(cls, _ENDS):
+                continue
+            self._visited[id(thing)] = thing
+
+            if issubclass(cls, type):
+                stack += self._parts_of_class(thing)
+            elif cls is types.FunctionType:
+                stack += self._parts_of_function(thing, name)
+            # A file is outside of all processes.
+            elif not (_is_ignored(cls.__module__) or hasattr(cls, "fileno")):
+                stack += [(part, name) for part in self._parts_of_instance(thing, name)]
+
+    def _note_cache(self, cache: Any, name: str) -> None:
+        """Notes a variable with a `functools.cache`. Those of Python's library change no result."""
+        if not _is_standard(cache.__module__):
+            self._caches[name.rpartition(".")[2]].append(cache)
+
+    def _parts_of_class(self, cls: type) -> list[tuple[Any, str]]:
+        parts: list[tuple[Any, str]] = [(base, "") for base in (*cls.__bases__, type(cls))]
+        if (
+            _is_standard(cls.__module__)
+            or _is_ignored(cls.__module__)
+            or issubclass(cls, enum.Enum)
+        ):
+            return parts
+
+        watched = _Namespace(cls, f"{cls.__module__}.{cls.__name__}")
+        self._watch(watched)
+        for name, member in watched.first.items():
+            # Python keeps its own caches under such names, but packages use them too.
+            is_of_language = name.startswith(("__", "_abc_")) and _is_standard(
+                type(member).__module__
+            )
+            if not is_of_language or type(member) is types.FunctionType:
+                parts.append((member, f"{watched.name}.{name}"))
+        return parts
+
+    def _parts_of_function(self, function: Any, name: str) -> list[tuple[Any, str]]:
+        if _is_ignored(function.__module__):
+            return []
+        for cell in function.__closure__ or ():
+            if id(cell) not in self._visited:
+                self._visited[id(cell)] = cell
+                self._watch(_Namespace(cell, name))
+
+        # An outer variable has its own name, because predicates and caches are known by that.
+        parts = [(value, f"{name}.{outer}") for outer, value in closure(function).items()]
+        defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+        return parts + [(part, name) for part in (*defaults, vars(function) or None)]
+
+    def _parts_of_instance(self, thing: Any, name: str) -> list[Any]:
+        cls: type = type(thing)
+        if cls is itertools.count:
+            self._counters.append((thing, name, repr(thing)))
+        if issubclass(cls, weakref.ref):
+            # Its target is kept from now on, or else its end would look like a change.
+            return [weakref.ref.__call__(thing)]
+        if cls is functools._lru_cache_wrapper:
+            return [thing.__wrapped__]
+        if issubclass(cls, threading.local):
+            self._watch(_Namespace(thing, name))
+            return [cls, *vars(thing).values()]
+
+        if issubclass(cls, dict | list | set | collections.deque):
+            self._watch(_Container(thing, name))
+        parts = [cls, *gc.get_referents(thing)]
+        if any("__slots__" in vars(base) for base in cls.__mro__):
+            self._watch(_Namespace(thing, name))
+        elif not _is_standard(cls.__module__):
+            # An extension calls what it keeps from C, unseen, as pydantic does a `default_factory`.
+            for reader in filter(None, map(_virtual.real_reader, parts)):
+                self._escape = _virtual.escape_message(name, reader)
+
+        with contextlib.suppress(AttributeError):
+            parts.append(object.__getattribute__(thing, "__dict__"))
+        return parts
