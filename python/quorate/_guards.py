@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import inspect
 import sys
 import types
 from collections.abc import Iterator
@@ -49,15 +50,22 @@ def guarded(step: Step, module_state: ModuleState) -> Iterator[None]:
 
 
 class Inspector(_virtual.World):
-    """The world of a predicate, which may read the objects of replayed processes."""
+    """The world of a predicate, which may read the objects of replayed processes.
+
+    A method of such an object runs with the clock, the id and the modules of its own process.
+    """
 
     def __init__(self, histories: Histories, module_state: ModuleState, predicate: str) -> None:
         self._module_state = module_state
         self._histories = histories
         self._predicate = predicate
         self._lives: dict[str, Live] = {}
-        #: The process whose object was read last. Such an object may look at the clock.
+        #: The process whose object was used last.
         self._latest: Live | None = None
+        #: The process of each object by its address, once there are several processes.
+        self._owners: dict[int, tuple[Live, Any]] = {}
+        #: The calls of methods of those objects that have not returned, the innermost last.
+        self._methods: list[tuple[types.FrameType, Live]] = []
         self._refusal: ProtocolError | None = None
         self._caches: dict[Any, Any] = {}
 
@@ -70,13 +78,28 @@ class Inspector(_virtual.World):
             sys.setprofile(None)
             try:
                 self._lives[history_name] = history.replayer.replay(history)
+                self._find_owners()
             finally:
                 sys.setprofile(profile)
 
-        if self._latest is not self._lives[history_name]:
-            self._latest = self._lives[history_name]
-            self._module_state.switch_to(self._latest.changes)
-        return self._latest.attributes[name]
+        live = self._lives[history_name]
+        self._enter(live)
+        return live.attributes[name]
+
+    def _find_owners(self) -> None:
+        """Notes the objects of the process that was added last, and of the first if it is due."""
+        lives = list(self._lives.values())
+        if len(lives) == 1:
+            return
+        for live in lives if len(lives) == 2 else lives[-1:]:
+            roots = [*live.attributes.values(), *live.changes.values()]
+            for address, thing in self._module_state.private_objects(roots).items():
+                self._owners[address] = live, thing
+
+    def _enter(self, live: Live) -> None:
+        if self._latest is not live:
+            self._latest = live
+            self._module_state.switch_to(live.changes)
 
     @contextlib.contextmanager
     def activated(self) -> Iterator[None]:
@@ -84,7 +107,7 @@ class Inspector(_virtual.World):
         modules = self._module_state
         with one_at_a_time:
             try:
-                with modules.entered({}), _virtual.entered(self), modules.following(self._note):
+                with modules.entered({}), _virtual.entered(self), modules.following(self._follow):
                     yield
             finally:
                 for live in self._lives.values():
@@ -94,8 +117,29 @@ class Inspector(_virtual.World):
                     raise self._refusal
             modules.check()
 
-    def _note(self, code: types.CodeType) -> None:
-        self._module_state.note_read(self._predicate, code, len(self._lives) == 1)
+    def _follow(self, frame: types.FrameType, event: str, argument: Any) -> None:
+        """Enters the process of each object whose method runs, and notes what code may read."""
+        if event == "call":
+            owner = self._owner(_receiver(frame)) if self._owners else None
+            if owner:
+                self._methods.append((frame, owner))
+                self._enter(owner)
+            is_of_one_process = len(self._lives) == 1 or bool(self._methods)
+            self._module_state.note_read(self._predicate, frame, is_of_one_process)
+
+        elif event == "return" and self._methods and self._methods[-1][0] is frame:
+            self._methods.pop()
+            if self._methods:
+                self._enter(self._methods[-1][1])
+
+        # A method in C may call back, as SQLite does for the time.
+        elif event == "c_call" and not self._methods:
+            owner = self._owner(getattr(argument, "__self__", None))
+            if owner:
+                self._enter(owner)
+
+    def _owner(self, thing: Any) -> Live | None:
+        return self._owners[id(thing)][0] if id(thing) in self._owners else None
 
     def seconds(self, start: int) -> Any:
         if self._latest is None:
@@ -119,3 +163,14 @@ class Inspector(_virtual.World):
     def refuse(self, message: str) -> NoReturn:
         self._refusal = ProtocolError(message, running_place())
         raise self._refusal
+
+
+def _receiver(frame: types.FrameType) -> Any:
+    """Returns the first argument of a call, which is `self` in a method, or `None`."""
+    code = frame.f_code
+    if code.co_argcount:
+        return frame.f_locals.get(code.co_varnames[0])
+    if code.co_flags & inspect.CO_VARARGS:
+        arguments = frame.f_locals.get(code.co_varnames[code.co_kwonlyargcount])
+        return arguments[0] if type(arguments) is tuple and arguments else None
+    return None

@@ -26,7 +26,7 @@ import threading
 import types
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from . import _virtual
 from ._errors import TEST_TOOLS, ProtocolError, is_of_python
@@ -35,6 +35,7 @@ from ._objects import slots_of
 
 #: It stands for an attribute that is not set.
 _MISSING = object()
+_SEPARATOR = (_MISSING,)
 
 #: The objects that lead to no state of a package. A logger would lead to all other loggers.
 _ENDS = (
@@ -42,6 +43,14 @@ _ENDS = (
     *(logging.Logger, logging.Handler, threading.Thread),
     *(types.ModuleType, types.CodeType, types.FrameType, types.GeneratorType, types.CoroutineType),
 )
+
+
+class _Sources(NamedTuple):
+    """Where the present content of an object can be read at any time."""
+
+    #: The objects whose referents it is, and the iterables that give the rest of it.
+    holders: list[Any]
+    views: list[Iterable[Any]]
 
 
 class _Watched:
@@ -57,8 +66,8 @@ class _Watched:
         """Returns a shallow copy of the present content."""
         raise NotImplementedError
 
-    def views(self) -> Iterable[Iterable[Any]]:
-        """Returns iterables that give the present content whenever they are read."""
+    def sources(self) -> _Sources:
+        """Returns where a `_Snapshot` can read the content."""
         raise NotImplementedError
 
     def undo(self) -> Any:
@@ -88,10 +97,14 @@ class _Container(_Watched):
             return list(itertools.chain.from_iterable(self._kind.items(self.holder)))
         return list(self._kind.__iter__(self.holder))
 
-    def views(self) -> Iterable[Iterable[Any]]:
-        if issubclass(self._kind, dict):
-            return self._kind.keys(self.holder), self._kind.values(self.holder)
-        return (self.holder,)
+    def sources(self) -> _Sources:
+        if self._kind is collections.OrderedDict:
+            return _Sources([], [self._kind.keys(self.holder), self._kind.values(self.holder)])
+        if self._kind is dict:
+            # The collector leaves out keys that are strings.
+            holders, views = _sources_of_values(self.holder)
+            return _Sources(holders, [dict.keys(self.holder), *views])
+        return _Sources([self.holder], [])
 
     def undo(self) -> list[Any] | None:
         content = self.content()
@@ -138,21 +151,32 @@ class _Namespace(_Watched):
     def content(self) -> dict[str, Any]:
         return dict(self._entries())
 
-    def views(self) -> Iterable[Iterable[Any]]:
-        return (self._entries().values() if issubclass(type(self.holder), dict | type) else self,)
+    def sources(self) -> _Sources:
+        cls = type(self.holder)
+        if cls is dict:
+            return _sources_of_values(self.holder)
+        if issubclass(cls, type):
+            [entries] = gc.get_referents(vars(self.holder))
+            return _sources_of_values(entries)
+
+        # The collector skips an empty slot, so it would not show that a value has moved there.
+        is_full = gc.is_tracked(self.holder) and len(self._entries()) == len(slots_of(cls))
+        if cls is types.CellType or (is_full and not issubclass(cls, threading.local)):
+            return _Sources([self.holder], [])
+        return _Sources([], [self])
 
     def __iter__(self) -> Iterator[Any]:
         return iter(self.content().values())
 
     def undo(self) -> dict[str, Any] | None:
         entries = self._entries()
-        change = {}
-        for name in {*entries, *self.first}:
-            value = entries.get(name, _MISSING)
-            # Python itself adds some names, such as `__slotnames__`.
-            if value is not self.first.get(name, _MISSING) and not name.startswith("__"):
-                change[name] = value
-        self.redo({name: self.first.get(name, _MISSING) for name in change})
+        first = self.first
+        names = [name for name, value in entries.items() if value is not first.get(name, _MISSING)]
+        names += first.keys() - entries.keys()
+
+        # Python itself adds some names, such as `__slotnames__`.
+        change = {name: entries.get(name, _MISSING) for name in names if not name.startswith("__")}
+        self.redo({name: first.get(name, _MISSING) for name in change})
         return change or None
 
     def redo(self, change: dict[str, Any]) -> None:
@@ -178,10 +202,52 @@ class _Namespace(_Watched):
 #: What one process has changed.
 Changes = dict[_Watched, Any]
 
+#: A function for `sys.setprofile`.
+Profiler = Callable[[types.FrameType, str, Any], None]
+
 
 def _are_identical(first: list[Any], second: list[Any]) -> bool:
     """Compares two lists without `==`, which could run any code and takes 1 for `True`."""
     return len(first) == len(second) and all(map(operator.is_, first, second))
+
+
+class _Snapshot:
+    """Tells whether any of the watched objects has changed.
+
+    That is asked after each new step, about thousands of objects. So it runs no line of Python for
+    each of them, and lets the garbage collector read as many as it can in one call.
+    """
+
+    def __init__(self) -> None:
+        self._holders: list[Any] = []
+        self._referents: list[Any] = []
+        self._views: list[Iterable[Any]] = []
+        self._items: list[Any] = []
+
+    def add(self, watched: _Watched) -> None:
+        """Adds an object with its present content."""
+        holders, views = watched.sources()
+        # The separator shows if an item moves from one object to the next.
+        if holders:
+            self._holders += (*holders, _SEPARATOR)
+            self._referents += gc.get_referents(*holders, _SEPARATOR)
+        if views:
+            self._views += (*views, _SEPARATOR)
+            self._items += itertools.chain(*views, _SEPARATOR)
+
+    def is_current(self) -> bool:
+        """Returns true if each object has the content with which it was added."""
+        if not _are_identical(gc.get_referents(*self._holders), self._referents):
+            return False
+        return _are_identical(list(itertools.chain.from_iterable(self._views)), self._items)
+
+
+def _sources_of_values(entries: dict[Any, Any]) -> _Sources:
+    """Returns the quickest way to read the values of a dict."""
+    # From Python 3.13 on, the collector may find the values of a `__dict__` only in its object.
+    if type(entries) is dict and gc.get_referents(entries):
+        return _Sources([entries], [])
+    return _Sources([], [dict.values(entries)])
 
 
 def _is_standard(module: Any) -> bool:
@@ -212,9 +278,8 @@ class ModuleState:
         self._watched: list[_Watched] = []
         #: Those that some process has changed, as an ordered set. Repeated steps change no others.
         self._changed: dict[_Watched, None] = {}
-        #: The views of all that is watched, and what they give outside of all processes.
-        self._views: list[Iterable[Any]] = []
-        self._first: list[Any] = []
+        #: All that is watched, as it is outside of all processes.
+        self._snapshot = _Snapshot()
 
         #: The objects and the code by address. They are kept, so that no address is used again.
         self._visited: dict[int, Any] = {}
@@ -251,22 +316,25 @@ class ModuleState:
             self.switch_to(outer, is_repeated)
 
     @contextlib.contextmanager
-    def following(self, on_call: Callable[[types.CodeType], None] | None = None) -> Iterator[None]:
+    def following(self, on_event: Profiler | None = None) -> Iterator[None]:
         """Watches all that the code of a block can reach, and sees that it reads no real clock.
 
-        It is for code that runs for the first time, within `entered`.
+        It is for code that runs for the first time, within `entered`. `on_event` gets all events
+        of the profiler but those of an import.
         """
+        escapes = _virtual.escape_names()
 
+        # It runs twice for each call, so its usual cases must stay short.
         def profile(frame: types.FrameType, event: str, argument: Any) -> None:
-            if event == "c_call":
-                _virtual.catch_escapes(frame, argument)
-            elif self._import is not None:
+            if self._import is not None:
                 self._follow_import(frame, event)
-            elif event == "call":
-                if id(frame.f_code) not in self._visited:
-                    self._follow_call(frame)
-                if on_call:
-                    on_call(frame.f_code)
+                return
+            if event == "call" and id(frame.f_code) not in self._visited:
+                self._follow_call(frame)
+            elif event == "c_call" and argument.__name__ in escapes:
+                _virtual.catch_escapes(frame, argument)
+            if on_event and self._import is None:
+                on_event(frame, event, argument)
 
         usual = sys.getprofile()
         sys.setprofile(profile)
@@ -284,7 +352,7 @@ class ModuleState:
             self._current.clear()
             self._undo(self._changed, self._current)
             # An import that `following` has not seen must not be undone, because it happens once.
-            if not (is_repeated or has_imported or self._is_unchanged()):
+            if not (is_repeated or has_imported or self._snapshot.is_current()):
                 self._undo(self._watched, self._current)
                 self._accept()
         if has_imported:
@@ -293,9 +361,6 @@ class ModuleState:
         self._current = changes
         for watched, change in (changes or {}).items():
             watched.redo(change)
-
-    def _is_unchanged(self) -> bool:
-        return _are_identical(list(itertools.chain.from_iterable(self._views)), self._first)
 
     def _undo(self, candidates: Iterable[_Watched], changes: Changes) -> None:
         """Undoes the changes to some objects, and adds them to `changes`."""
@@ -308,14 +373,29 @@ class ModuleState:
 
     def _accept(self) -> None:
         """Takes the present content of everything for its first. No changes may be in place."""
-        if self._is_unchanged():
+        if self._snapshot.is_current():
             return
-        self._first = list(itertools.chain.from_iterable(self._views))
+
+        self._snapshot = _Snapshot()
         for watched in list(self._watched):
             watched.first = watched.content()
+            self._snapshot.add(watched)
             if isinstance(watched, _Container):
                 for part in watched.first:
                     self._visit(part, watched.name)
+
+    def private_objects(self, roots: Iterable[Any]) -> dict[int, Any]:
+        """Returns, by address, the instances that some objects lead to and that no module has."""
+        found: dict[int, Any] = {}
+        stack = list(roots)
+        while stack:
+            thing = stack.pop()
+            cls = type(thing)
+            is_end = issubclass(cls, (*_ENDS, type, types.FunctionType)) or _is_ignored(cls.__module__)
+            if not (is_end or id(thing) in found or id(thing) in self._visited):
+                found[id(thing)] = thing
+                stack += gc.get_referents(thing)
+        return found
 
     def suspects(self) -> str:
         """Returns a sentence, after a space, on the shared counters that have moved."""
@@ -324,10 +404,11 @@ class ModuleState:
             return ""
         return f" All processes share the itertools.count in {', '.join(names)}, and it has moved."
 
-    def note_read(self, predicate: str, code: types.CodeType, is_of_one_process: bool) -> None:
+    def note_read(self, predicate: str, frame: types.FrameType, is_of_one_process: bool) -> None:
         """Notes that a predicate runs some code, while it has the objects of one process or not."""
         # A method of a package's object may look into its module, where it finds the changes of
         # its process. But if the predicate itself names such a variable, it names no process.
+        code = frame.f_code
         is_own = self._inspection.is_own(code.co_filename)
         if is_own or not (is_of_one_process or is_of_python(code.co_filename)):
             self._read_by_predicates.update(dict.fromkeys(code.co_names, predicate))
@@ -411,10 +492,7 @@ class ModuleState:
         if self._inspection.watches(watched.holder):
             return
         self._watched.append(watched)
-        # The separator shows if an item moves from one list to the next.
-        views = [*watched.views(), (_MISSING,)]
-        self._views += views
-        self._first += itertools.chain.from_iterable(views)
+        self._snapshot.add(watched)
 
     def _visit(self, root: Any, root_name: str) -> None:
         """Watches an object, and all that it refers to but the globals of functions."""

@@ -94,6 +94,7 @@ class History:
     outcome: _core.Frozen | None = None
     #: The calls whose replies it awaits.
     calls: frozenset[Any] = frozenset()
+    has_tasks: bool = False
     name: str = ""
 
 
@@ -459,6 +460,7 @@ class Replayer:
         history = History(self, earlier, event, draws, len(live.marks), stop.is_chosen)
         history.outcome = self._outcome(live)
         history.calls = live.awaited_calls()
+        history.has_tasks = bool(live.tasks())
 
         beginning = earlier.name if earlier else (self._handlers.identity, event.me, event.state)
         key = (beginning, event.handler, event.arguments, draws, history.callbacks, stop.is_chosen)
@@ -531,15 +533,14 @@ class Replayer:
             live = self._live(call, history, may_use_kept=False)
             step = Step(self._handlers, call.handler, call.me, [draw[2] for draw in draws])
             live.use_step(step)
-            tracer = _LineTracer(live, step)
+            # The insides of a library that is served would tell the reader nothing.
+            shows_libraries = self._handlers.roles[call.me].factory is None
+            tracer = _LineTracer(live, step, shows_libraries)
             error = _diagnosis.run_traced(tracer.trace, lambda: self._run(live, step, call, stop))
             tracer.finish_line()
             live.on_line = None
             live.close()
 
-        # The insides of a library that is served would tell the reader nothing.
-        if self._handlers.roles[call.me].factory is not None:
-            tracer.drop_libraries()
         frames = self._subject.inspection.user_frames(_only_cause(error)) if error else []
         if frames:
             tracer.note((frames[-1].filename, frames[-1].lineno or 0))
@@ -547,9 +548,13 @@ class Replayer:
 
     def waiting_lines(self, name: str) -> list[tuple[Place, dict[str, Any]]]:
         """Returns where each task waits after a history, with its variables that are plain data."""
+        history = self._subject.histories.by_name[name]
+        if not history.has_tasks:
+            return []
+
         lines = []
         with one_at_a_time:
-            live = self.replay(self._subject.histories.by_name[name])
+            live = self.replay(history)
             for frame in filter(None, map(waiting_frame, live.tasks())):
                 variables = {}
                 for variable, value in frame.f_locals.items():
@@ -624,9 +629,10 @@ class _Watch:
 class _LineTracer:
     """Finds the lines that change an attribute, send, or set a timer."""
 
-    def __init__(self, live: Live, step: Step) -> None:
+    def __init__(self, live: Live, step: Step, shows_libraries: bool) -> None:
         self._live = live
         self._step = step
+        self._shows_libraries = shows_libraries
         live.on_line = self.note
         self._last_snapshot = self._snapshot()
         #: The latest line of the user's code that has begun, or else that of a library.
@@ -641,14 +647,11 @@ class _LineTracer:
 
     def note(self, place: Place | None) -> None:
         """Notes that a line has had an effect."""
-        if place:
+        if place and self._is_shown(place[0]):
             self.effective[place] = None
 
-    def drop_libraries(self) -> None:
-        """Forgets the lines that are not the user's."""
-        self.effective = {place: None for place in self.effective if not is_library(place[0])}
-        if self.running and is_library(self.running[0]):
-            self.running = None
+    def _is_shown(self, file: str) -> bool:
+        return self._shows_libraries or not is_library(file)
 
     def finish_line(self) -> None:
         """Credits the running line with whatever has changed since the last call."""
@@ -660,7 +663,7 @@ class _LineTracer:
     def trace(self, frame: FrameType, event: str, _: Any) -> Any:
         """The function for `sys.settrace`."""
         file = frame.f_code.co_filename
-        if is_of_python(file) or file.startswith("<"):
+        if is_of_python(file) or file.startswith("<") or not self._is_shown(file):
             return None
         if event == "line" and not frame.f_code.co_name.startswith("<"):
             is_in_own_line = self.running is not None and not is_library(self.running[0])

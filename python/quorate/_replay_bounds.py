@@ -48,7 +48,11 @@ def _while_loops(file: str) -> dict[int, int]:
 
     heads = {}
     # Outer nodes come first, so inner loops replace them.
-    for node in ast.walk(tree):
+    nodes: list[ast.AST] = [tree]
+    for node in nodes:
+        # Most nodes of a large file are expressions, which have no statements.
+        for block in ("body", "orelse", "handlers", "finalbody", "cases"):
+            nodes += getattr(node, block, ())
         if isinstance(node, ast.While):
             for line in range(node.lineno, (node.end_lineno or node.lineno) + 1):
                 heads[line] = node.lineno

@@ -81,6 +81,8 @@ _OUTSIDE = {
     "builtins.input": "reads from the terminal",
 }
 
+_AUDITED = frozenset([*_OUTSIDE, "open", "sqlite3.connect"])
+
 _ADVICE = {
     "starts a thread": "A check cannot order threads, so call the function directly.",
     "changes a real file": f"Keep the data in a q.durable attribute. Or: {_USE_SERVICE}",
@@ -88,6 +90,13 @@ _ADVICE = {
     "opens a database that all replays would share": "Leave out cache=shared.",
     "opens a database with the real clock": "Call sqlite3.connect.",
 }
+
+#: The functions in C that read the clock or chance, beside those that have a `_StandIn`.
+_DATETIME_READERS = ("now", "utcnow")
+_UNREPLACED_READERS = ("clock_gettime", "clock_gettime_ns", "getrandom")
+
+#: The globals of the functions that run each import.
+_IMPORTER = vars(sys.modules["_frozen_importlib"])
 
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
 
@@ -172,9 +181,11 @@ def _world() -> World | None:
     """
     if _here.world is None:
         return None
+
+    # Each read of `f_code` would call the audit hook.
     frame: types.FrameType | None = sys._getframe()
     while frame is not None:
-        if frame.f_code.co_filename.startswith("<frozen importlib"):
+        if frame.f_globals is _IMPORTER:
             return None
         frame = frame.f_back
     return _here.world
@@ -706,12 +717,15 @@ def _fault_of_database(file: Any, caller: types.CodeType) -> str | None:
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
     """Refuses an event before it reaches the outside. Python calls it for every event."""
+    if event not in _AUDITED:
+        return
+
     if event == "open":
         what = "changes a real file" if arguments[2] & _WRITING else None
     elif event == "sqlite3.connect":
         what = _fault_of_database(arguments[0], sys._getframe(1).f_code)
     else:
-        what = _OUTSIDE.get(event)
+        what = _OUTSIDE[event]
 
     if what is not None:
         world = _world()
@@ -801,13 +815,19 @@ def _real_readers() -> dict[int, str]:
     return {id(real): real.__name__ for real in reals if real.__name__ not in converters}
 
 
+@functools.cache
+def escape_names() -> frozenset[str]:
+    """Returns the names of all the functions that `catch_escapes` may refuse."""
+    return frozenset([*_real_readers().values(), *_DATETIME_READERS, *_UNREPLACED_READERS, "hash"])
+
+
 def real_reader(function: Any) -> str | None:
     """Returns the name of a built-in function if it reads the real clock, or real chance."""
     if type(function) is not types.BuiltinFunctionType:
         return None
-    if function.__name__ in ("now", "utcnow"):
+    if function.__name__ in _DATETIME_READERS:
         return "datetime.now" if function.__self__ is datetime.datetime else None
-    if function.__name__ in ("clock_gettime", "clock_gettime_ns", "getrandom"):
+    if function.__name__ in _UNREPLACED_READERS:
         return function.__name__
     return _real_readers().get(id(function))
 
