@@ -463,8 +463,15 @@ class Declaration:
             ]
             if self.inspection.uses_clock:
                 self.guarantees.append("its clock is never set back")
-            if self.inspection.uses_packages:
-                self.guarantees.append("its packages keep no state in C, and draw no id on import")
+
+        # A check imports each module once, whereas each real process would import it for itself.
+        if self.inspection.uses_packages:
+            is_watched = self.has_replay or self.may_be_replayed(self.inspection)
+            state = "state in C" if is_watched else "state"
+            self.guarantees.append(f"its packages keep no {state}, and draw no id on import")
+        files = self.inspection.files_that_may_draw()
+        if files:
+            self.guarantees.append(f"it uses no id or time from the import of {', '.join(files)}")
 
     def _check_construction(self, cls: Any) -> None:
         """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""

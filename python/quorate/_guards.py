@@ -11,7 +11,7 @@ from typing import Any, NoReturn
 
 from . import _virtual
 from ._api import Step
-from ._errors import NeedsReplay, ProtocolError
+from ._errors import NeedsReplay, ProtocolError, is_of_python
 from ._live import Live
 from ._module_state import Changes, ModuleState
 from ._places import running_place
@@ -62,10 +62,12 @@ class Inspector(_virtual.World):
         self._lives: dict[str, Live] = {}
         #: The process whose object was used last.
         self._latest: Live | None = None
-        #: The process of each object by its address, once there are several processes.
+        #: The process of each object by its address. The object is kept, so that this stays valid.
         self._owners: dict[int, tuple[Live, Any]] = {}
         #: The calls of methods of those objects that have not returned, the innermost last.
         self._methods: list[tuple[types.FrameType, Live]] = []
+        #: Whether code has begun since the latest change of process. If not, no module is changed.
+        self._has_run_code = False
         self._refusal: ProtocolError | None = None
         self._caches: dict[Any, Any] = {}
 
@@ -76,9 +78,10 @@ class Inspector(_virtual.World):
             # The code that the replay runs is not the predicate's.
             profile = sys.getprofile()
             sys.setprofile(None)
+            self._enter(None)
             try:
-                self._lives[history_name] = history.replayer.replay(history)
-                self._find_owners()
+                live = self._lives[history_name] = history.replayer.replay(history)
+                self._adopt(live, [*live.attributes.values(), *live.changes.values()])
             finally:
                 sys.setprofile(profile)
 
@@ -86,20 +89,17 @@ class Inspector(_virtual.World):
         self._enter(live)
         return live.attributes[name]
 
-    def _find_owners(self) -> None:
-        """Notes the objects of the process that was added last, and of the first if it is due."""
-        lives = list(self._lives.values())
-        if len(lives) == 1:
-            return
-        for live in lives if len(lives) == 2 else lives[-1:]:
-            roots = [*live.attributes.values(), *live.changes.values()]
-            for address, thing in self._module_state.private_objects(roots).items():
-                self._owners[address] = live, thing
+    def _adopt(self, live: Live, roots: list[Any]) -> None:
+        """Notes that the objects to which `roots` lead belong to a process."""
+        for thing in self._module_state.private_objects(roots):
+            self._owners.setdefault(id(thing), (live, thing))
 
-    def _enter(self, live: Live) -> None:
-        if self._latest is not live:
+    def _enter(self, live: Live | None) -> None:
+        """Gives the predicate the world of a process. `None` makes way for a replay."""
+        if live is None or live is not self._latest:
             self._latest = live
-            self._module_state.switch_to(live.changes)
+            self._module_state.switch_to(live.changes if live else None, not self._has_run_code)
+            self._has_run_code = False
 
     @contextlib.contextmanager
     def activated(self) -> Iterator[None]:
@@ -113,6 +113,8 @@ class Inspector(_virtual.World):
                 for live in self._lives.values():
                     self._refusal = self._refusal or live.step.refusal
                     live.close()
+                # The predicate keeps this object, which must not keep theirs from being collected.
+                self._lives, self._owners, self._latest = {}, {}, None
                 if self._refusal:
                     raise self._refusal
             modules.check()
@@ -124,13 +126,17 @@ class Inspector(_virtual.World):
             if owner:
                 self._methods.append((frame, owner))
                 self._enter(owner)
-            is_of_one_process = len(self._lives) == 1 or bool(self._methods)
-            self._module_state.note_read(self._predicate, frame, is_of_one_process)
+            self._has_run_code |= not is_of_python(frame.f_code.co_filename)
+            self._module_state.note_read(self._predicate, frame, bool(self._methods))
 
         elif event == "return" and self._methods and self._methods[-1][0] is frame:
-            self._methods.pop()
+            _, live = self._methods.pop()
             if self._methods:
                 self._enter(self._methods[-1][1])
+                self._has_run_code = True
+            else:
+                # The result may be a new object, such as a cursor or a pipeline.
+                self._adopt(live, [argument])
 
         # A method in C may call back, as SQLite does for the time.
         elif event == "c_call" and not self._methods:

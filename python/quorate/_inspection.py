@@ -34,7 +34,7 @@ from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable
 from ._errors import TEST_TOOLS, NeedsReplay, Place, ProtocolError, is_library
-from ._imported_values import Drawn, drawn_at_import
+from ._imported_values import Drawn, drawn_at_import, modules_that_may_draw
 from ._objects import has_equality, slots_of
 from ._virtual import can_copy_cache
 
@@ -274,15 +274,25 @@ class Inspection:
                 continue
 
             # A variable may have come into the module of its reader by `from ... import`.
-            classes = [cls for cls in self.classes if cls.__module__ == module_name]
-            namespaces = [vars(owner) for owner in (module, *classes)]
+            namespaces: dict[str, Mapping[str, Any]] = {"": vars(module)}
+            for cls in self.classes:
+                if cls.__module__ == module_name:
+                    namespaces[f"{cls.__qualname__}."] = vars(cls)
+
             names = set()
             for name, value in self._named:
-                if any(namespace.get(name, _UNKNOWN) is value for namespace in namespaces):
-                    names.add(name)
+                for prefix, namespace in namespaces.items():
+                    if namespace.get(name, _UNKNOWN) is value:
+                        names.add(prefix + name)
             if names:
-                drawn += [draw for name, draw in drawn_at_import(module).items() if name in names]
+                draws = drawn_at_import(module, self._is_own_module)
+                drawn += [draw for name, draw in draws.items() if name in names]
         return drawn
+
+    def files_that_may_draw(self) -> list[str]:
+        """Returns the files of the user's code whose import may have drawn an id or a time."""
+        names = [str(thing.__module__) for thing in (*self.classes, *self.functions)]
+        return modules_that_may_draw(names, self._is_own_module)
 
     def check_shared(self, handler: str) -> None:
         """Raises `ProtocolError` if a shared object has changed. It runs after every step."""

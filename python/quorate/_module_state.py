@@ -14,6 +14,8 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import dataclasses
+import dis
 import enum
 import functools
 import gc
@@ -250,6 +252,22 @@ def _sources_of_values(entries: dict[Any, Any]) -> _Sources:
     return _Sources([], [dict.values(entries)])
 
 
+@dataclasses.dataclass
+class _Reads:
+    """The names that a predicate reads without saying of which process."""
+
+    #: The addresses of the code that it has run.
+    codes: set[int] = dataclasses.field(default_factory=set)
+    variables: set[str] = dataclasses.field(default_factory=set)
+    attributes: set[str] = dataclasses.field(default_factory=set)
+    #: Whether it has a module, a class or a shared object, of which it may read the attributes.
+    #: Without one, `process.leader` is no read of a package's variable `leader`.
+    has_owner: bool = False
+
+    def includes(self, name: str) -> bool:
+        return name in self.variables or (self.has_owner and name in self.attributes)
+
+
 def _is_standard(module: Any) -> bool:
     """Returns true for the name of a module of Python's library."""
     return str(module).partition(".")[0] in sys.stdlib_module_names
@@ -270,8 +288,7 @@ class ModuleState:
         self._roots = [(root, "") for root in roots] + [(random.gauss, "random.gauss")]
         #: The variables that some process has changed.
         self.changed_names: set[str] = set()
-        #: The names that predicates read without saying of which process, each with a predicate.
-        self._read_by_predicates: dict[str, str] = {}
+        self._reads: dict[str, _Reads] = {}
         #: The refusal of an object that keeps a real clock, if one was found.
         self._escape: str | None = None
 
@@ -283,6 +300,8 @@ class ModuleState:
 
         #: The objects and the code by address. They are kept, so that no address is used again.
         self._visited: dict[int, Any] = {}
+        #: The variable through which each of those objects was found.
+        self._names: dict[int, str] = {}
         #: The globals of each module that code has used, by their address.
         self._globals: dict[int, _Namespace] = {}
         #: The caches in C that all processes still share, by the names of their variables.
@@ -308,12 +327,28 @@ class ModuleState:
             self._visit(*self._roots.pop())
 
         outer = self._current
-        self.switch_to(changes)
-        try:
-            yield
-        finally:
-            self._import = None
-            self.switch_to(outer, is_repeated)
+        with _virtual.without_collector():
+            self.switch_to(changes)
+            try:
+                yield
+            finally:
+                self._import = None
+                self.switch_to(outer, is_repeated)
+
+    def _undo_finalisers(self) -> None:
+        """Undoes what the objects of ended replays have changed when they were collected.
+
+        A `__del__` may count down what its `__init__` has counted up, but its process is gone.
+        """
+        for watched in self._changed:
+            watched.undo()
+
+    def close(self) -> None:
+        """Leaves the modules as they were before the check. All processes must have been closed."""
+        # The changes of a handler that never returns are still in place.
+        if self._changed and self._current is None:
+            gc.collect()
+            self._undo_finalisers()
 
     @contextlib.contextmanager
     def following(self, on_event: Profiler | None = None) -> Iterator[None]:
@@ -355,6 +390,8 @@ class ModuleState:
             if not (is_repeated or has_imported or self._snapshot.is_current()):
                 self._undo(self._watched, self._current)
                 self._accept()
+        elif not has_imported:
+            self._undo_finalisers()
         if has_imported:
             self._accept()
 
@@ -384,18 +421,21 @@ class ModuleState:
                 for part in watched.first:
                     self._visit(part, watched.name)
 
-    def private_objects(self, roots: Iterable[Any]) -> dict[int, Any]:
-        """Returns, by address, the instances that some objects lead to and that no module has."""
+    def private_objects(self, roots: Iterable[Any]) -> list[Any]:
+        """Returns the objects that `roots` lead to, without those that all processes share."""
         found: dict[int, Any] = {}
         stack = list(roots)
         while stack:
             thing = stack.pop()
             cls = type(thing)
-            is_end = issubclass(cls, (*_ENDS, type, types.FunctionType)) or _is_ignored(cls.__module__)
-            if not (is_end or id(thing) in found or id(thing) in self._visited):
+            if issubclass(cls, (*_ENDS, type, types.FunctionType)) or _is_ignored(cls.__module__):
+                continue
+            if id(thing) not in found and id(thing) not in self._visited:
                 found[id(thing)] = thing
                 stack += gc.get_referents(thing)
-        return found
+
+        # These may be constants of some code.
+        return [thing for thing in found.values() if type(thing) not in (tuple, frozenset)]
 
     def suspects(self) -> str:
         """Returns a sentence, after a space, on the shared counters that have moved."""
@@ -405,13 +445,41 @@ class ModuleState:
         return f" All processes share the itertools.count in {', '.join(names)}, and it has moved."
 
     def note_read(self, predicate: str, frame: types.FrameType, is_of_one_process: bool) -> None:
-        """Notes that a predicate runs some code, while it has the objects of one process or not."""
+        """Notes that a predicate runs some code, on the objects of one process or not."""
         # A method of a package's object may look into its module, where it finds the changes of
         # its process. But if the predicate itself names such a variable, it names no process.
         code = frame.f_code
         is_own = self._inspection.is_own(code.co_filename)
-        if is_own or not (is_of_one_process or is_of_python(code.co_filename)):
-            self._read_by_predicates.update(dict.fromkeys(code.co_names, predicate))
+        if not is_own and (is_of_one_process or is_of_python(code.co_filename)):
+            return
+        reads = self._reads.setdefault(predicate, _Reads())
+        if id(code) in reads.codes:
+            return
+        reads.codes.add(id(code))
+
+        reads.attributes.update(code.co_names)
+        # A package's function can reach its state by `self`, or by any other argument.
+        reads.has_owner |= not is_own
+        for instruction in dis.get_instructions(code):
+            name = instruction.argval
+            if instruction.opname == "IMPORT_NAME":
+                reads.has_owner |= not _is_standard(name)
+            elif instruction.opname == "LOAD_GLOBAL":
+                self._note_variable(reads, name, frame.f_globals.get(name))
+        for name in code.co_freevars:
+            # A comprehension has the processes among its outer variables.
+            value = frame.f_locals.get(name)
+            if id(value) in self._names or type(value) is types.ModuleType:
+                self._note_variable(reads, name, value)
+
+    def _note_variable(self, reads: _Reads, name: str, value: Any) -> None:
+        # The object may have been found first through another variable.
+        reads.variables.update((name, self._names.get(id(value), name).rpartition(".")[2]))
+
+        cls = value if issubclass(type(value), type) else type(value)
+        module = vars(value).get("__name__") if cls is types.ModuleType else cls.__module__
+        is_known = _is_standard(module) or _is_ignored(module) or issubclass(cls, enum.Enum)
+        reads.has_owner |= not is_known
 
     def check(self) -> None:
         """Raises `ProtocolError` if code may read the real clock, or another process's variable."""
@@ -419,12 +487,12 @@ class ModuleState:
             raise ProtocolError(self._escape)
 
         for name in sorted(self.changed_names):
-            predicate = self._read_by_predicates.get(name.rpartition(".")[2])
-            if predicate:
-                raise ProtocolError(
-                    f"{predicate} reads {name}, but each process has its own. Let a handler copy "
-                    "what the predicate needs into an attribute of self."
-                )
+            for predicate, reads in self._reads.items():
+                if reads.includes(name.rpartition(".")[2]):
+                    raise ProtocolError(
+                        f"{predicate} reads {name}, but each process has its own. Let a handler "
+                        "copy what the predicate needs into an attribute of self."
+                    )
 
     def _follow_import(self, frame: types.FrameType, event: str) -> None:
         """Puts the changes of a step back in place once its import has ended."""
@@ -506,6 +574,7 @@ class ModuleState:
             if id(thing) in self._visited or issubclass(cls, _ENDS):
                 continue
             self._visited[id(thing)] = thing
+            self._names[id(thing)] = name
 
             if issubclass(cls, type):
                 stack += self._parts_of_class(thing)

@@ -339,6 +339,9 @@ def _instance_form(example: Any) -> Form:
     is_of_package = hasattr(cls, "_quorate") or cls.__module__ == _API
     if (is_standard and not is_dataclass) or is_of_package or hasattr(cls, "__await__"):
         raise Unfreezable(example)
+    # Each copy would run the finaliser once more.
+    if hasattr(cls, "__del__"):
+        raise Unfreezable(example)
 
     slots = slots_of(cls)
     fields = _dataclass_fields(cls)

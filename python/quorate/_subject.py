@@ -207,6 +207,7 @@ class Subject(Declaration):
     def close(self) -> None:
         """Ends all that a replay has left running or has replaced, after the check."""
         self.histories.close()
+        self.module_state.close()
         _virtual.uninstall()
         self._watch_modules()
 
@@ -317,6 +318,7 @@ class Subject(Declaration):
         self.histories = Histories()
         if self._is_stale:
             self._is_stale = False
+            self.module_state.close()
             is_fifo = self.is_fifo
             self._read_with_replay(self.cls, self.name, self._overrides or None)
             self.is_fifo = is_fifo

@@ -156,22 +156,30 @@ _here = _Thread()
 
 
 @contextlib.contextmanager
-def entered(world: World) -> Iterator[None]:
-    """Gives this thread a world, and keeps the garbage collector from running meanwhile.
+def without_collector() -> Iterator[None]:
+    """Keeps the garbage collector from running.
 
-    The collector could run the finaliser of any object at any time. One that reads the clock or
-    closes a socket would then count as a part of the step.
+    It could run the finaliser of any object at any time. One that reads the clock or closes a
+    socket would then count as a part of the step.
     """
-    outer = _here.world
     was_collecting = gc.isenabled()
     gc.disable()
+    try:
+        yield
+    finally:
+        if was_collecting:
+            gc.enable()
+
+
+@contextlib.contextmanager
+def entered(world: World) -> Iterator[None]:
+    """Gives this thread a world. Its caller must have paused the garbage collector."""
+    outer = _here.world
     _here.world = world
     try:
         yield
     finally:
         _here.world = outer
-        if was_collecting:
-            gc.enable()
 
 
 def _world() -> World | None:

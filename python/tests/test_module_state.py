@@ -1,5 +1,6 @@
 """What modules keep or draw is separate for each real process, so a check must not share it."""
 
+import gc
 import sys
 import textwrap
 
@@ -165,6 +166,98 @@ def test_a_predicate_cannot_read_what_each_process_has_for_itself(install, elect
         q.check(election("import electing", agree="not electing._table"))
 
 
+def test_a_predicate_cannot_read_it_under_another_name(install, election):
+    install("""
+        class Table: pass
+        table = Table()
+        table.offers = []
+        def offer(me): table.offers.append(me)
+        """)
+    top = "import electing\nfrom electing import table as alias"
+    with pytest.raises(q.ProtocolError, match="invariant_agree reads"):
+        q.check(election(top, agree="not alias.offers"))
+
+
+def test_an_attribute_may_have_the_name_of_a_variable_in_a_package(install, election):
+    # A predicate that read `process.leader` was once refused for reading this `leader`.
+    install("""
+        leader = None
+        def offer(me):
+            global leader
+            leader = me
+            return leader
+        """)
+    agree = "all(process.leader in (None, int(process.me)) for process in processes)"
+    assert q.check(election("import electing", agree=agree)).proved
+
+
+#: A server that keeps its data in its module, and that only its own process may use.
+SERVER = """
+    import os, threading
+    _data = {}
+    class Server:
+        def __init__(self): self.process, self.lock = os.getpid(), threading.Lock()
+        def set(self, value): _data["key"] = value
+        def get(self):
+            assert os.getpid() == self.process
+            return _data.get("key")
+        def is_ahead_of(self, other): return other.get() is None or "key" in _data
+        def cursor(self): return Cursor()
+    class Cursor:
+        def get(self): return _data.get("key")
+    """
+
+
+@pytest.mark.parametrize(
+    ("condition", "violated"),
+    [
+        ("(first.get(), second.get()) in [(None, None), (1, None), (1, 2)]", []),
+        ("first.is_ahead_of(second)", []),
+        ("all(cursor.get() != 2 for cursor in [first.cursor(), second.cursor()][:1])", []),
+        ("first.get() is None or second.get() is not None", ["replicated"]),
+    ],
+)
+def test_a_predicate_reads_each_served_object_in_its_own_process(
+    condition, violated, install, write
+):
+    # All methods once ran in the process whose object the predicate had got last.
+    install(SERVER)
+    source = f"""
+        import electing
+
+        class Node(q.Protocol, n=1, f=0):
+            first, second, links = q.role(electing.Server), q.role(electing.Server), "reliable"
+
+            async def on_input(self):
+                await self.first.set(1)
+                await self.second.set(2)
+
+            @staticmethod
+            def invariant_replicated(first, second):
+                return {condition}
+        """
+    verdict = q.check(load(str(write(source)), "Node"))
+    assert verdict.violated == violated and (violated or verdict.proved)
+
+
+def test_the_finalisers_of_ended_replays_change_no_module(install, election):
+    install("""
+        count = 0
+        class Connection:
+            def __init__(self):
+                global count
+                count += 1
+                self.number = count
+            def __del__(self):
+                global count
+                count -= 1
+        """)
+    agree = "all(process.leader.number == 1 for process in processes if process.leader)"
+    assert q.check(election("import electing", "electing.Connection()", agree=agree)).proved
+    gc.collect()
+    assert sys.modules["electing"].count == 0
+
+
 def test_a_refusal_names_the_counter_that_no_process_can_have_for_itself(install, election):
     install("import itertools\n_ids = itertools.count()\ndef offer(me): return next(_ids)")
     leader = "await asyncio.gather(self.store.echo(electing.offer(me)), self.store.echo(0))"
@@ -189,6 +282,8 @@ def test_an_extension_that_keeps_the_real_clock_is_refused(install, election):
     [
         ("SECRET = uuid.uuid4().hex", "SECRET", "SECRET is drawn once"),
         ("ID = uuid.uuid4()\nNAME = f'node-{ID}'", "NAME", "ID is drawn once"),
+        ("def make():\n    id = uuid.uuid4()\n    return id.hex\nID = make()", "ID", "ID is drawn"),
+        ("def now(): return time.time()\nSTART = now()", "START", "START reads the real clock"),
         ("class Config: port = random.randrange(9)", "Config.port", "port is drawn once"),
         ("def key(id=uuid.uuid4()): return id", "key()", "key is drawn once"),
         ("DICE = random.Random(7)", "DICE.random()", "DICE is drawn once"),
@@ -201,6 +296,41 @@ def test_a_value_that_each_real_process_would_make_on_import_is_refused(
 ):
     with pytest.raises(q.ProtocolError, match=words):
         q.check(election(top, leader))
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        "FIRST = random.Random(7).randrange(9)",
+        "DICE = random.Random(7)\nFIRST = DICE.randrange(9)",
+        "FIRST, STARTED = 0, time.time()",
+        "FIRST = 0\nif __name__ == '__main__': FIRST = time.time()",
+        "FIRST = 0\nclass Other: FIRST = uuid.uuid4()",
+        "def load():\n    started = time.time()\n    return 0\nFIRST = load()",
+    ],
+)
+def test_a_constant_is_not_taken_for_a_draw_beside_it(top, election):
+    assert q.check(election(top, "FIRST")).proved
+
+
+@pytest.mark.parametrize("wait", ["asyncio.sleep(1)", "self.store.echo(0)"])
+@pytest.mark.parametrize(
+    "top",
+    [
+        "class Ids:\n    def __init__(self): self.first = uuid.uuid4().int\nID = Ids().first",
+        "def draw():\n    global ID\n    ID = random.random()\ndraw()",
+        "import electing\nID = electing.make_id()",
+    ],
+)
+def test_a_proof_says_so_if_an_import_may_have_drawn_an_id(top, wait, install, election):
+    install("import uuid\ndef make_id(): return uuid.uuid4().hex")
+    verdict = q.check(election(top, "ID", wait), verbose=True)
+    assert "no id or time from the import of" in " ".join(str(verdict).split())
+
+
+def test_a_proof_says_nothing_of_an_import_that_cannot_draw(election):
+    verdict = q.check(election("def first(): return 0\nID = first()", "ID"), verbose=True)
+    assert verdict.proved and "from the import" not in " ".join(str(verdict).split())
 
 
 def test_a_single_process_may_have_an_id_from_its_import(election):
