@@ -273,7 +273,8 @@ def _bodies(source: str) -> dict[int, list[ast.stmt]]:
     bodies = {}
     for node in ast.walk(_parsed(source)):
         if isinstance(node, ast.FunctionDef):
-            bodies[[*node.decorator_list, node][0].lineno] = node.body
+            first = node.decorator_list[0] if node.decorator_list else node
+            bodies[first.lineno] = node.body
     return bodies
 
 

@@ -41,9 +41,19 @@ _SEPARATOR = (_MISSING,)
 
 #: The objects that lead to no state of a package. A logger would lead to all other loggers.
 _ENDS = (
-    *(int, float, str, bytes, type(None), enum.Enum),
+    *(int, float, str, bytes, type(None)),
     *(logging.Logger, logging.Handler, threading.Thread),
     *(types.ModuleType, types.CodeType, types.FrameType, types.GeneratorType, types.CoroutineType),
+)
+
+#: The built-in types of a `_Container`. A subclass comes before its base.
+_CONTAINERS = (collections.OrderedDict, dict, list, set, collections.deque, bytearray)
+
+#: What Python itself keeps in modules and classes. It adds some of them only on demand.
+_NAMES_OF_PYTHON = frozenset(
+    "__abstractmethods__ __annotate_func__ __annotations__ __annotations_cache__ __builtins__ "
+    "__dataclass_fields__ __dict__ __slotnames__ __slots__ __warningregistry__ __weakref__ "
+    "_abc_impl".split()
 )
 
 
@@ -86,12 +96,11 @@ class _Watched:
 
 
 class _Container(_Watched):
-    """A dict, a list, a set or a deque. A change is its whole content."""
+    """A dict, a list, a set, a deque or a bytearray. A change is its whole content."""
 
     def __init__(self, holder: Any, name: str) -> None:
         # The methods of a subclass may do anything, so those of the built-in type are used.
-        kinds = (collections.OrderedDict, dict, list, set, collections.deque)
-        self._kind: Any = next(kind for kind in kinds if issubclass(type(holder), kind))
+        self._kind: Any = next(kind for kind in _CONTAINERS if issubclass(type(holder), kind))
         super().__init__(holder, name)
 
     def content(self) -> list[Any]:
@@ -106,6 +115,8 @@ class _Container(_Watched):
             # The collector leaves out keys that are strings.
             holders, views = _sources_of_values(self.holder)
             return _Sources(holders, [dict.keys(self.holder), *views])
+        if self._kind is bytearray:
+            return _Sources([], [self.holder])
         return _Sources([self.holder], [])
 
     def undo(self) -> list[Any] | None:
@@ -154,7 +165,7 @@ class _Namespace(_Watched):
         return dict(self._entries())
 
     def sources(self) -> _Sources:
-        cls = type(self.holder)
+        cls: Any = type(self.holder)
         if cls is dict:
             return _sources_of_values(self.holder)
         if issubclass(cls, type):
@@ -176,8 +187,7 @@ class _Namespace(_Watched):
         names = [name for name, value in entries.items() if value is not first.get(name, _MISSING)]
         names += first.keys() - entries.keys()
 
-        # Python itself adds some names, such as `__slotnames__`.
-        change = {name: entries.get(name, _MISSING) for name in names if not name.startswith("__")}
+        change = {name: entries.get(name, _MISSING) for name in set(names) - _NAMES_OF_PYTHON}
         self.redo({name: first.get(name, _MISSING) for name in change})
         return change or None
 
@@ -289,8 +299,8 @@ class ModuleState:
         #: The variables that some process has changed.
         self.changed_names: set[str] = set()
         self._reads: dict[str, _Reads] = {}
-        #: The refusal of an object that keeps a real clock, if one was found.
-        self._escape: str | None = None
+        #: Why an object that was found cannot be checked, such as one that keeps a real clock.
+        self._refusal: str | None = None
 
         self._watched: list[_Watched] = []
         #: Those that some process has changed, as an ordered set. Repeated steps change no others.
@@ -306,6 +316,8 @@ class ModuleState:
         self._globals: dict[int, _Namespace] = {}
         #: The caches in C that all processes still share, by the names of their variables.
         self._caches: dict[str, list[Any]] = collections.defaultdict(list)
+        #: The variable of each generator that has not ended, by its frame. None can be copied.
+        self._generators: dict[types.FrameType, str] = {}
         #: Each `itertools.count` with its variable and its first text. None can be set back.
         self._counters: list[tuple[Any, str, str]] = []
 
@@ -428,7 +440,8 @@ class ModuleState:
         while stack:
             thing = stack.pop()
             cls = type(thing)
-            if issubclass(cls, (*_ENDS, type, types.FunctionType)) or _is_ignored(cls.__module__):
+            is_shared = issubclass(cls, (*_ENDS, type, types.FunctionType, enum.Enum))
+            if is_shared or _is_ignored(cls.__module__):
                 continue
             if id(thing) not in found and id(thing) not in self._visited:
                 found[id(thing)] = thing
@@ -482,9 +495,9 @@ class ModuleState:
         reads.has_owner |= not is_known
 
     def check(self) -> None:
-        """Raises `ProtocolError` if code may read the real clock, or another process's variable."""
-        if self._escape:
-            raise ProtocolError(self._escape)
+        """Raises `ProtocolError` if an object is refused, or a predicate reads a change."""
+        if self._refusal:
+            raise ProtocolError(self._refusal)
 
         for name in sorted(self.changed_names):
             for predicate, reads in self._reads.items():
@@ -511,6 +524,11 @@ class ModuleState:
             return
 
         self._visited[id(code)] = code
+        if frame in self._generators:
+            self._refusal = (
+                f"All processes would share the generator in {self._generators[frame]}, because it "
+                "cannot be copied. Give each process a generator of its own."
+            )
         if is_of_python(code.co_filename) or _is_ignored(frame.f_globals.get("__name__")):
             return
         self._visit_globals(frame.f_globals, code.co_names)
@@ -542,7 +560,10 @@ class ModuleState:
 
             # The present value of a variable may be an object that the running process has made.
             watched = self._globals[id(namespace)]
-            for name in names:
+            reached = list(names)
+            if namespace is variables and "globals" in names:
+                reached += [name for name in watched.first if not name.endswith("__")]
+            for name in reached:
                 self._add_module(watched.first.get(name), namespaces)
                 self._visit(watched.first.get(name), f"{watched.name}.{name}")
 
@@ -571,6 +592,8 @@ class ModuleState:
             cls = type(thing)
             if cls is functools._lru_cache_wrapper and not _is_ignored(thing.__module__):
                 self._note_cache(thing, name)
+            if cls is types.GeneratorType and thing.gi_frame:
+                self._generators[thing.gi_frame] = name
             if id(thing) in self._visited or issubclass(cls, _ENDS):
                 continue
             self._visited[id(thing)] = thing
@@ -591,22 +614,19 @@ class ModuleState:
 
     def _parts_of_class(self, cls: type) -> list[tuple[Any, str]]:
         parts: list[tuple[Any, str]] = [(base, "") for base in (*cls.__bases__, type(cls))]
-        if (
-            _is_standard(cls.__module__)
-            or _is_ignored(cls.__module__)
-            or issubclass(cls, enum.Enum)
-        ):
+        if _is_standard(cls.__module__) or _is_ignored(cls.__module__):
             return parts
 
-        watched = _Namespace(cls, f"{cls.__module__}.{cls.__name__}")
+        # An enum adds each combination of its flags to its tables, which changes no result.
+        owner = f"{cls.__module__}.{cls.__name__}"
+        if issubclass(cls, enum.Enum):
+            return parts + [(member, f"{owner}.{name}") for name, member in cls.__members__.items()]
+
+        watched = _Namespace(cls, owner)
         self._watch(watched)
         for name, member in watched.first.items():
-            # Python keeps its own caches under such names, but packages use them too.
-            is_of_language = name.startswith(("__", "_abc_")) and _is_standard(
-                type(member).__module__
-            )
-            if not is_of_language or type(member) is types.FunctionType:
-                parts.append((member, f"{watched.name}.{name}"))
+            if name not in _NAMES_OF_PYTHON:
+                parts.append((member, f"{owner}.{name}"))
         return parts
 
     def _parts_of_function(self, function: Any, name: str) -> list[tuple[Any, str]]:
@@ -620,7 +640,14 @@ class ModuleState:
         # An outer variable has its own name, because predicates and caches are known by that.
         parts = [(value, f"{name}.{outer}") for outer, value in closure(function).items()]
         defaults = [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
-        return parts + [(part, name) for part in (*defaults, vars(function) or None)]
+        parts += [(default, name) for default in defaults]
+
+        # A function may give itself an attribute. Methods hardly do, and there are thousands.
+        *outer_scopes, _ = function.__qualname__.split(".")
+        is_method = bool(outer_scopes) and outer_scopes[-1] != "<locals>"
+        if vars(function) or not is_method:
+            parts.append((vars(function), name))
+        return parts
 
     def _parts_of_instance(self, thing: Any, name: str) -> list[Any]:
         cls: type = type(thing)
@@ -631,11 +658,14 @@ class ModuleState:
             return [weakref.ref.__call__(thing)]
         if cls is functools._lru_cache_wrapper:
             return [thing.__wrapped__]
+        if issubclass(cls, enum.Enum):
+            # The names of `enum` itself end with an underscore.
+            return [value for key, value in vars(thing).items() if not key.endswith("_")]
         if issubclass(cls, threading.local):
             self._watch(_Namespace(thing, name))
             return [cls, *vars(thing).values()]
 
-        if issubclass(cls, dict | list | set | collections.deque):
+        if issubclass(cls, _CONTAINERS):
             self._watch(_Container(thing, name))
         parts = [cls, *gc.get_referents(thing)]
         if any("__slots__" in vars(base) for base in cls.__mro__):
@@ -643,7 +673,7 @@ class ModuleState:
         elif not _is_standard(cls.__module__):
             # An extension calls what it keeps from C, unseen, as pydantic does a `default_factory`.
             for reader in filter(None, map(_virtual.real_reader, parts)):
-                self._escape = _virtual.escape_message(name, reader)
+                self._refusal = _virtual.escape_message(name, reader)
 
         with contextlib.suppress(AttributeError):
             parts.append(object.__getattribute__(thing, "__dict__"))

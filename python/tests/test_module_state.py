@@ -107,6 +107,37 @@ PACKAGES = {
         def table(): return {}
         def offer(me): return table().setdefault("leader", me)
         """,
+    "an attribute of a function": """
+        def offer(me):
+            offer.leader = getattr(offer, "leader", me)
+            return offer.leader
+        """,
+    "a private global": """
+        __leaders = ()
+        def offer(me):
+            global __leaders
+            __leaders += (me,)
+            return __leaders[0]
+        """,
+    "a special name": """
+        class Model: __registry__ = {}
+        def offer(me): return Model.__registry__.setdefault("leader", me)
+        """,
+    "a computed name": """
+        _table = {}
+        def offer(me): return globals()["_table"].setdefault("leader", me)
+        """,
+    "a member of an enum": """
+        import enum
+        class Region(enum.Enum):
+            EAST = 1
+            def __init__(self, _): self.table = {}
+        def offer(me): return Region.EAST.table.setdefault("leader", me)
+        """,
+    "a bytearray": """
+        _offers = bytearray()
+        def offer(me): return _offers.append(me) or _offers[0]
+        """,
     "a variable of the thread": """
         import threading
         _local = threading.local()
@@ -263,6 +294,19 @@ def test_a_refusal_names_the_counter_that_no_process_can_have_for_itself(install
     leader = "await asyncio.gather(self.store.echo(electing.offer(me)), self.store.echo(0))"
     with pytest.raises(q.ProtocolError, match="itertools.count in electing._ids"):
         q.check(election("import electing", leader, agree="len(processes) == 2"))
+
+
+def test_a_generator_that_all_processes_would_share_is_refused(install, election):
+    install("""
+        def _first():
+            leader = yield
+            while True: yield leader
+        _offers = _first()
+        next(_offers)
+        def offer(me): return _offers.send(me)
+        """)
+    with pytest.raises(q.ProtocolError, match="share the generator in electing._offers"):
+        q.check(election("import electing"))
 
 
 def test_an_extension_that_keeps_the_real_clock_is_refused(install, election):
