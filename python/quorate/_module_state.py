@@ -148,6 +148,9 @@ class _Namespace(_Watched):
     A change has only the names that differ, so it keeps what a later import adds to a module.
     """
 
+    #: The beginning of the names whose changes are undone.
+    prefix = ""
+
     def _entries(self) -> Any:
         cls: Any = type(self.holder)
         if cls is dict:
@@ -187,7 +190,10 @@ class _Namespace(_Watched):
         names = [name for name, value in entries.items() if value is not first.get(name, _MISSING)]
         names += first.keys() - entries.keys()
 
-        change = {name: entries.get(name, _MISSING) for name in set(names) - _NAMES_OF_PYTHON}
+        change = {}
+        for name in names:
+            if name.startswith(self.prefix) and name not in _NAMES_OF_PYTHON:
+                change[name] = entries.get(name, _MISSING)
         self.redo({name: first.get(name, _MISSING) for name in change})
         return change or None
 
@@ -579,7 +585,11 @@ class ModuleState:
     def _watch(self, watched: _Watched) -> None:
         # A change to what the inspection watches is refused, so it must stay for that to see.
         if self._inspection.watches(watched.holder):
-            return
+            if not issubclass(type(watched.holder), type):
+                return
+            # It leaves out special names, under which pydantic completes a class at its first use.
+            assert isinstance(watched, _Namespace)
+            watched.prefix = "__"
         self._watched.append(watched)
         self._snapshot.add(watched)
 

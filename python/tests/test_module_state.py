@@ -180,6 +180,23 @@ def test_what_an_import_within_a_step_registers_stays_for_all(install, election)
     assert q.check(election("import electing", agree=agree)).proved
 
 
+def test_a_package_may_complete_a_class_of_the_user_at_its_first_use(install, election):
+    # Only the first run of a step once did that, so the step did not seem to repeat itself.
+    install("""
+        built = []
+        class Model:
+            __is_complete__ = False
+            def __init__(self):
+                if not self.__is_complete__:
+                    built.append(type(self).__name__)
+                    type(self).__is_complete__ = True
+        """)
+    top = "import electing\nclass Order(electing.Model): pass"
+    node = election(top, "Order() and len(electing.built)", wait="self.store.echo(0)")
+    assert q.check(node).proved
+    assert not sys.modules["electing"].built
+
+
 def test_a_handler_that_only_a_package_calls_does_not_share_its_globals(install, election):
     # Only a router knows this function, so no inspection of the class finds it.
     install("routes = []\ndef offer(me): return routes[0](me)")
