@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import collections
 import contextlib
+import ctypes
 import dataclasses
 import dis
 import enum
@@ -27,7 +28,7 @@ import sys
 import threading
 import types
 import weakref
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from . import _virtual
@@ -142,6 +143,13 @@ class _Container(_Watched):
             self._kind.extend(self.holder, change)
 
 
+class _Attributes(_Container):
+    """The `__dict__` of an object. As in a `_Namespace`, its values are enough to show a change."""
+
+    def sources(self) -> _Sources:
+        return _sources_of_values(self.holder)
+
+
 class _Namespace(_Watched):
     """The globals of a module, a class, a `threading.local`, an outer variable, or some slots.
 
@@ -187,6 +195,9 @@ class _Namespace(_Watched):
     def undo(self) -> dict[str, Any] | None:
         entries = self._entries()
         first = self.first
+        if _are_identical(entries.values(), first.values()) and entries.keys() == first.keys():
+            return None
+
         names = [name for name, value in entries.items() if value is not first.get(name, _MISSING)]
         names += first.keys() - entries.keys()
 
@@ -224,8 +235,8 @@ Changes = dict[_Watched, Any]
 Profiler = Callable[[types.FrameType, str, Any], None]
 
 
-def _are_identical(first: list[Any], second: list[Any]) -> bool:
-    """Compares two lists without `==`, which could run any code and takes 1 for `True`."""
+def _are_identical(first: Collection[Any], second: Collection[Any]) -> bool:
+    """Compares items in order without `==`, which could run any code and takes 1 for `True`."""
     return len(first) == len(second) and all(map(operator.is_, first, second))
 
 
@@ -238,9 +249,12 @@ class _Snapshot:
 
     def __init__(self) -> None:
         self._holders: list[Any] = []
-        self._referents: list[Any] = []
         self._views: list[Iterable[Any]] = []
-        self._items: list[Any] = []
+        #: The addresses of what those gave when they were added.
+        self._of_holders = bytearray()
+        self._of_views = bytearray()
+        #: The objects at those addresses. They are kept, so that no address is used again.
+        self._kept: list[Any] = []
 
     def add(self, watched: _Watched) -> None:
         """Adds an object with its present content."""
@@ -248,16 +262,24 @@ class _Snapshot:
         # The separator shows if an item moves from one object to the next.
         if holders:
             self._holders += (*holders, _SEPARATOR)
-            self._referents += gc.get_referents(*holders, _SEPARATOR)
+            self._kept.append(gc.get_referents(*holders, _SEPARATOR))
+            self._of_holders += _addresses(self._kept[-1])
         if views:
             self._views += (*views, _SEPARATOR)
-            self._items += itertools.chain(*views, _SEPARATOR)
+            self._kept.append(list(itertools.chain(*views, _SEPARATOR)))
+            self._of_views += _addresses(self._kept[-1])
 
     def is_current(self) -> bool:
         """Returns true if each object has the content with which it was added."""
-        if not _are_identical(gc.get_referents(*self._holders), self._referents):
+        if _addresses(gc.get_referents(*self._holders)) != self._of_holders:
             return False
-        return _are_identical(list(itertools.chain.from_iterable(self._views)), self._items)
+        return _addresses(itertools.chain.from_iterable(self._views)) == self._of_views
+
+
+def _addresses(things: Iterable[Any]) -> bytes:
+    """Returns the `id` of each object, as a tuple has them in memory. That takes one call."""
+    items = tuple(things)
+    return ctypes.string_at(id(items) + tuple.__basicsize__, len(items) * tuple.__itemsize__)
 
 
 def _sources_of_values(entries: dict[Any, Any]) -> _Sources:
@@ -685,6 +707,12 @@ class ModuleState:
             for reader in filter(None, map(_virtual.real_reader, parts)):
                 self._refusal = _virtual.escape_message(name, reader)
 
-        with contextlib.suppress(AttributeError):
-            parts.append(object.__getattribute__(thing, "__dict__"))
-        return parts
+        try:
+            attributes = object.__getattribute__(thing, "__dict__")
+        except AttributeError:
+            return parts
+        if type(attributes) is not dict or id(attributes) in self._visited:
+            return [*parts, attributes]
+        self._visited[id(attributes)] = attributes
+        self._watch(_Attributes(attributes, name))
+        return [*parts, *attributes.values()]
