@@ -326,6 +326,7 @@ class ModuleState:
         self._roots = [(root, "") for root in roots] + [(random.gauss, "random.gauss")]
         #: The variables that some process has changed.
         self.changed_names: set[str] = set()
+        #: What each predicate reads, by its name.
         self._reads: dict[str, _Reads] = {}
         #: Why an object that was found cannot be checked, such as one that keeps a real clock.
         self._refusal: str | None = None
@@ -360,6 +361,7 @@ class ModuleState:
         """Puts the changes of a process in place, and adds to them what the block changes.
 
         If the block `is_repeated`, it does only what it has done before, which is quicker to undo.
+        The garbage collector is paused meanwhile.
         """
         # The stand-ins come first, because to install them changes the globals of many modules.
         _virtual.install(self._inspection.cached_functions)
@@ -419,7 +421,10 @@ class ModuleState:
             sys.setprofile(usual)
 
     def switch_to(self, changes: Changes | None, is_repeated: bool = False) -> None:
-        """Undoes the changes that are in place, and makes others."""
+        """Undoes the changes that are in place, and makes others.
+
+        `is_repeated` says that nothing has been changed for the first time since the last switch.
+        """
         has_imported = self._module_count != len(sys.modules)
         self._module_count = len(sys.modules)
 
