@@ -186,6 +186,8 @@ class Declaration:
         #: Whether some role is replayed, and whether only random runs can then check the class.
         self.has_replay = bool(replayed)
         self.is_only_sampled = False
+        #: Whether a random run gets a day to satisfy liveness, because the class has not said.
+        self.has_open_recovery = False
 
         # Real code waits for seconds, so a random run that ended after one would miss most of it.
         if self.has_replay and "recovery_ms" not in written(self.cls):
@@ -193,6 +195,7 @@ class Declaration:
             names = [name for cls in self.classes for name in dir(cls)]
             has_liveness = any(name.startswith(("leads_to", "eventually_always")) for name in names)
             self.recovery_ms = TIMER_MS_MAX if has_liveness else REPLAY_RECOVERY_MS
+            self.has_open_recovery = has_liveness
 
     def may_be_replayed(self, inspection: Inspection) -> bool:
         """Returns true for a design with services or coroutines, given what its handlers reach.
@@ -458,8 +461,17 @@ class Declaration:
                 "replayed code does not depend on the order of sets, or on the values of ids",
                 "no time passes while it computes",
             ]
-            if self.inspection.uses_packages:
-                self.guarantees.append("the packages that it uses keep no state in their modules")
+            if self.inspection.uses_clock:
+                self.guarantees.append("its clock is never set back")
+
+        # A check imports each module once, whereas each real process would import it for itself.
+        if self.inspection.uses_packages:
+            is_watched = self.has_replay or self.may_be_replayed(self.inspection)
+            state = "state in C" if is_watched else "state"
+            self.guarantees.append(f"its packages keep no {state}, and draw no id on import")
+        files = self.inspection.files_that_may_draw()
+        if files:
+            self.guarantees.append(f"it uses no id or time from the import of {', '.join(files)}")
 
     def _check_construction(self, cls: Any) -> None:
         """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""

@@ -3,13 +3,17 @@
 from __future__ import annotations
 
 import contextlib
+import inspect
+import sys
+import types
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
 from . import _virtual
 from ._api import Step
-from ._errors import NeedsReplay, ProtocolError
+from ._errors import NeedsReplay, ProtocolError, is_of_python
 from ._live import Live
+from ._module_state import Changes, ModuleState
 from ._places import running_place
 from ._replay import Histories, one_at_a_time
 
@@ -30,23 +34,40 @@ class _Guard(_virtual.World):
         self._step.refuse(message, running_place())
 
 
-def guarded(step: Step, is_needed: bool) -> contextlib.AbstractContextManager[None]:
-    """Returns a context in which a step that is not replayed reaches nothing outside its state."""
-    if not is_needed:
-        return contextlib.nullcontext()
-    _virtual.install()
-    return _virtual.entered(_Guard(step))
+@contextlib.contextmanager
+def guarded(step: Step, module_state: ModuleState) -> Iterator[None]:
+    """Keeps a step that is not replayed from all that is outside its state."""
+    changes: Changes = {}
+    try:
+        with one_at_a_time, module_state.entered(changes):
+            with _virtual.entered(_Guard(step)), module_state.following():
+                yield
+    finally:
+        module_state.check()
+        # Only a replayed process can have its own copy of a module's state.
+        if changes and not step.refusal:
+            step.refusal = NeedsReplay("This changes the state of a package.")
 
 
 class Inspector(_virtual.World):
-    """The world of a predicate, which may read the objects of replayed processes."""
+    """The world of a predicate, which may read the objects of replayed processes.
 
-    def __init__(self, histories: Histories, predicate: str) -> None:
+    A method of such an object runs with the clock, the id and the modules of its own process.
+    """
+
+    def __init__(self, histories: Histories, module_state: ModuleState, predicate: str) -> None:
+        self._module_state = module_state
         self._histories = histories
         self._predicate = predicate
         self._lives: dict[str, Live] = {}
-        #: The process whose object was read last. Such an object may look at the clock.
+        #: The process whose object was used last.
         self._latest: Live | None = None
+        #: The process of each object by its address. The object is kept, so that this stays valid.
+        self._owners: dict[int, tuple[Live, Any]] = {}
+        #: The calls of methods of those objects that have not returned, the innermost last.
+        self._methods: list[tuple[types.FrameType, Live]] = []
+        #: Whether code has begun since the latest change of process. If not, no module is changed.
+        self._has_run_code = False
         self._refusal: ProtocolError | None = None
         self._caches: dict[Any, Any] = {}
 
@@ -54,24 +75,77 @@ class Inspector(_virtual.World):
         """Returns the real value of an attribute. It is of a new process, so it may be changed."""
         if history_name not in self._lives:
             history = self._histories.by_name[history_name]
-            self._lives[history_name] = history.replayer.replay(history)
-        self._latest = self._lives[history_name]
-        return self._latest.attributes[name]
+            # The code that the replay runs is not the predicate's.
+            profile = sys.getprofile()
+            sys.setprofile(None)
+            self._enter(None)
+            try:
+                live = self._lives[history_name] = history.replayer.replay(history)
+                self._adopt(live, [*live.attributes.values(), *live.changes.values()])
+            finally:
+                sys.setprofile(profile)
+
+        live = self._lives[history_name]
+        self._enter(live)
+        return live.attributes[name]
+
+    def _adopt(self, live: Live, roots: list[Any]) -> None:
+        """Notes that the objects to which `roots` lead belong to a process."""
+        for thing in self._module_state.private_objects(roots):
+            self._owners.setdefault(id(thing), (live, thing))
+
+    def _enter(self, live: Live | None) -> None:
+        """Gives the predicate the world of a process. `None` makes way for a replay."""
+        if live is None or live is not self._latest:
+            self._latest = live
+            self._module_state.switch_to(live.changes if live else None, not self._has_run_code)
+            self._has_run_code = False
 
     @contextlib.contextmanager
     def activated(self) -> Iterator[None]:
         """Makes this the world of its thread, and ends its processes afterwards."""
+        modules = self._module_state
         with one_at_a_time:
-            _virtual.install()
             try:
-                with _virtual.entered(self):
+                with modules.entered({}), _virtual.entered(self), modules.following(self._follow):
                     yield
             finally:
                 for live in self._lives.values():
                     self._refusal = self._refusal or live.step.refusal
                     live.close()
+                # The predicate keeps this object, which must not keep theirs from being collected.
+                self._lives, self._owners, self._latest = {}, {}, None
                 if self._refusal:
                     raise self._refusal
+            modules.check()
+
+    def _follow(self, frame: types.FrameType, event: str, argument: Any) -> None:
+        """Enters the process of each object whose method runs, and notes what code may read."""
+        if event == "call":
+            owner = self._owner(_receiver(frame)) if self._owners else None
+            if owner:
+                self._methods.append((frame, owner))
+                self._enter(owner)
+            self._has_run_code |= not is_of_python(frame.f_code.co_filename)
+            self._module_state.note_read(self._predicate, frame, bool(self._methods))
+
+        elif event == "return" and self._methods and self._methods[-1][0] is frame:
+            _, live = self._methods.pop()
+            if self._methods:
+                self._enter(self._methods[-1][1])
+                self._has_run_code = True
+            else:
+                # The result may be a new object, such as a cursor or a pipeline.
+                self._adopt(live, [argument])
+
+        # A method in C may call back, as SQLite does for the time.
+        elif event == "c_call" and not self._methods:
+            owner = self._owner(getattr(argument, "__self__", None))
+            if owner:
+                self._enter(owner)
+
+    def _owner(self, thing: Any) -> Live | None:
+        return self._owners[id(thing)][0] if id(thing) in self._owners else None
 
     def seconds(self, start: int) -> Any:
         if self._latest is None:
@@ -81,8 +155,8 @@ class Inspector(_virtual.World):
     def process_id(self) -> int:
         return self._latest.world.process_id() if self._latest else 0
 
-    def seeded(self) -> set[Any]:
-        return set()
+    def seeded(self) -> dict[Any, Any]:
+        return {}
 
     def caches(self) -> dict[Any, Any]:
         return self._latest.world.caches() if self._latest else self._caches
@@ -95,3 +169,14 @@ class Inspector(_virtual.World):
     def refuse(self, message: str) -> NoReturn:
         self._refusal = ProtocolError(message, running_place())
         raise self._refusal
+
+
+def _receiver(frame: types.FrameType) -> Any:
+    """Returns the first argument of a call, which is `self` in a method, or `None`."""
+    code = frame.f_code
+    if code.co_argcount:
+        return frame.f_locals.get(code.co_varnames[0])
+    if code.co_flags & inspect.CO_VARARGS:
+        arguments = frame.f_locals.get(code.co_varnames[code.co_kwonlyargcount])
+        return arguments[0] if type(arguments) is tuple and arguments else None
+    return None

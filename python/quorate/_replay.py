@@ -14,7 +14,7 @@ A step usually runs the whole cascade of its event (see `_live.py` for that word
 - before the second callback that changes what a predicate reads, so that no state goes unjudged;
 - by a choice, before any turn that another event could join. That is offered only if the cascade
   has two foreign callbacks, because with one the two events might as well come one after the other.
-  The exception is an interruption, whose own cascade has two turns.
+  The exception is an event that acts in its first turn: an interruption, or a plain handler.
 """
 
 from __future__ import annotations
@@ -22,13 +22,12 @@ from __future__ import annotations
 import collections
 import contextlib
 import dataclasses
-import sys
 import threading
 from collections.abc import Callable, Sequence
 from types import FrameType
 from typing import Any, NamedTuple
 
-from . import _core, _diagnosis, _virtual
+from . import _core, _diagnosis
 from ._api import WAITING, Step
 from ._coverage import Mistakes
 from ._errors import (
@@ -95,6 +94,7 @@ class History:
     outcome: _core.Frozen | None = None
     #: The calls whose replies it awaits.
     calls: frozenset[Any] = frozenset()
+    has_tasks: bool = False
     name: str = ""
 
 
@@ -175,6 +175,8 @@ class Replayer:
         self._go_on = self._codec.freeze((GO_ON,))
         #: The phrases for the bounds that some step has gone beyond.
         self.bounds_met: set[str] = set()
+        #: The phrases for what some process has repeated as if it would never end.
+        self.endless: set[str] = set()
 
     def step(self, call: Call, may_use_kept: bool = True) -> tuple[Result, int]:
         """Returns the result of a call, and the points of the code that it has run."""
@@ -191,7 +193,6 @@ class Replayer:
         points = 0
         mistakes: Mistakes = {}
         with one_at_a_time:
-            _virtual.install(self._subject.inspection.cached_functions)
             # The engines run a step again after it has asked for the clock, so it asks at once.
             is_numeric = self._handlers.roles[call.me].name in self._subject.numeric_roles
             if (
@@ -204,7 +205,7 @@ class Replayer:
             live = self._live(call, history, may_use_kept)
             try:
                 attempt, points = self._subject.coverage.trace(
-                    self._guarded, live, step, call, mistakes=mistakes
+                    self._run_first, live, step, call, mistakes=mistakes
                 )
                 self._refuse_hidden(live, mistakes)
                 draw_count = len(step.draws)
@@ -219,6 +220,7 @@ class Replayer:
                 return (*unchanged, step.draws, self._describe(_only_cause(error))), points
             finally:
                 self._subject.inspection.check_shared(call.handler)
+                self._subject.module_state.check()
 
             if stop.callbacks is not None:
                 live.close()
@@ -296,7 +298,7 @@ class Replayer:
             call = past.event
             step = Step(self._handlers, call.handler, call.me, past.draws)
             try:
-                self._run(live, step, call, past.callbacks)
+                self._run(live, step, call, past.callbacks, is_repeated=True)
                 self._publish(live)
                 is_same = len(step.draws) == len(past.draws) and self._outcome(live) == past.outcome
             except BaseException as error:
@@ -315,30 +317,30 @@ class Replayer:
         return ProtocolError(
             f"{role.cls.__name__} does not repeat itself: after the same events, it has sent, "
             "stored or waited for something else. A check runs this code again from its start, so "
-            "it may not keep state in a module or a class, use id(), iterate over a set of "
-            "objects, or read a file that changes. There is no verdict.",
+            "it may not keep state in Python's own modules or in C, use id(), iterate over a set "
+            f"of objects, or read a file that changes.{self._subject.module_state.suspects()} "
+            "There is no verdict.",
             waiting_place(live.last_task) or self._subject.head(history.event.handler),
         )
 
-    def _guarded(self, live: Live, step: Step, call: Call) -> _Attempt:
-        """Takes a step for the first time, and sees to it that no real clock is read."""
-        usual = sys.getprofile()
-        sys.setprofile(_virtual.catch_escapes)
-        try:
-            return self._run(live, step, call, None)
-        finally:
-            sys.setprofile(usual)
-
-    def _run(self, live: Live, step: Step, call: Call, callbacks: int | None) -> _Attempt:
-        """Runs a cascade until it has had so many callbacks, or is idle.
-
-        Without a number, it runs as far as one step may.
-        """
+    def _run_first(self, live: Live, step: Step, call: Call) -> _Attempt:
+        """Takes a step for the first time, and runs its cascade as far as one step may."""
         live.use_step(step)
-        with live.activated():
-            if self._handlers.has_clocks:
-                return with_answers(step, self._run_callbacks, live, call, callbacks)
-            return self._run_callbacks(live, call, callbacks)
+        with live.activated(), self._subject.module_state.following():
+            return self._run_with_answers(live, call, None)
+
+    def _run(
+        self, live: Live, step: Step, call: Call, callbacks: int, is_repeated: bool = False
+    ) -> _Attempt:
+        """Runs a cascade until it has had so many callbacks, or is idle."""
+        live.use_step(step)
+        with live.activated(is_repeated):
+            return self._run_with_answers(live, call, callbacks)
+
+    def _run_with_answers(self, live: Live, call: Call, callbacks: int | None) -> _Attempt:
+        if self._handlers.has_clocks:
+            return with_answers(live.step, self._run_callbacks, live, call, callbacks)
+        return self._run_callbacks(live, call, callbacks)
 
     def _run_callbacks(self, live: Live, call: Call, callbacks: int | None) -> _Attempt:
         step = live.step
@@ -411,7 +413,7 @@ class Replayer:
             raise self._divergence(History(self, history, call, (), 0), live) from None
 
     def _publish(self, live: Live) -> list[tuple[Any, ...]]:
-        with live.activated():
+        with live.activated(is_repeated=True):
             return live.publish()
 
     def _outcome(self, live: Live) -> _core.Frozen:
@@ -430,7 +432,7 @@ class Replayer:
         draws = tuple(result for _, _, result in step.draws[:draw_count])
         try:
             effects = self._codec.freeze((*step.effects, *self._publish(live)))
-            with live.activated():
+            with live.activated(is_repeated=True):
                 attributes = self._attributes(call, live, step)
         except (ProtocolError, Cancelled):
             raise
@@ -438,6 +440,8 @@ class Replayer:
             message = f"A condition of q.until has raised {type(error).__name__}: {error}"
             raise ProtocolError(message, self._subject.head(call.handler)) from error
 
+        if live.counts.endless:
+            self.endless.add(live.counts.endless)
         beyond = live.counts.beyond or stop.beyond
         if beyond is not None:
             attributes[BEYOND_BOUNDS] = True
@@ -456,6 +460,7 @@ class Replayer:
         history = History(self, earlier, event, draws, len(live.marks), stop.is_chosen)
         history.outcome = self._outcome(live)
         history.calls = live.awaited_calls()
+        history.has_tasks = bool(live.tasks())
 
         beginning = earlier.name if earlier else (self._handlers.identity, event.me, event.state)
         key = (beginning, event.handler, event.arguments, draws, history.callbacks, stop.is_chosen)
@@ -528,15 +533,14 @@ class Replayer:
             live = self._live(call, history, may_use_kept=False)
             step = Step(self._handlers, call.handler, call.me, [draw[2] for draw in draws])
             live.use_step(step)
-            tracer = _LineTracer(live, step)
+            # The insides of a library that is served would tell the reader nothing.
+            shows_libraries = self._handlers.roles[call.me].factory is None
+            tracer = _LineTracer(live, step, shows_libraries)
             error = _diagnosis.run_traced(tracer.trace, lambda: self._run(live, step, call, stop))
             tracer.finish_line()
             live.on_line = None
             live.close()
 
-        # The insides of a library that is served would tell the reader nothing.
-        if self._handlers.roles[call.me].factory is not None:
-            tracer.drop_libraries()
         frames = self._subject.inspection.user_frames(_only_cause(error)) if error else []
         if frames:
             tracer.note((frames[-1].filename, frames[-1].lineno or 0))
@@ -544,9 +548,13 @@ class Replayer:
 
     def waiting_lines(self, name: str) -> list[tuple[Place, dict[str, Any]]]:
         """Returns where each task waits after a history, with its variables that are plain data."""
+        history = self._subject.histories.by_name[name]
+        if not history.has_tasks:
+            return []
+
         lines = []
         with one_at_a_time:
-            live = self.replay(self._subject.histories.by_name[name])
+            live = self.replay(history)
             for frame in filter(None, map(waiting_frame, live.tasks())):
                 variables = {}
                 for variable, value in frame.f_locals.items():
@@ -621,9 +629,10 @@ class _Watch:
 class _LineTracer:
     """Finds the lines that change an attribute, send, or set a timer."""
 
-    def __init__(self, live: Live, step: Step) -> None:
+    def __init__(self, live: Live, step: Step, shows_libraries: bool) -> None:
         self._live = live
         self._step = step
+        self._shows_libraries = shows_libraries
         live.on_line = self.note
         self._last_snapshot = self._snapshot()
         #: The latest line of the user's code that has begun, or else that of a library.
@@ -638,14 +647,11 @@ class _LineTracer:
 
     def note(self, place: Place | None) -> None:
         """Notes that a line has had an effect."""
-        if place:
+        if place and self._is_shown(place[0]):
             self.effective[place] = None
 
-    def drop_libraries(self) -> None:
-        """Forgets the lines that are not the user's."""
-        self.effective = {place: None for place in self.effective if not is_library(place[0])}
-        if self.running and is_library(self.running[0]):
-            self.running = None
+    def _is_shown(self, file: str) -> bool:
+        return self._shows_libraries or not is_library(file)
 
     def finish_line(self) -> None:
         """Credits the running line with whatever has changed since the last call."""
@@ -657,7 +663,7 @@ class _LineTracer:
     def trace(self, frame: FrameType, event: str, _: Any) -> Any:
         """The function for `sys.settrace`."""
         file = frame.f_code.co_filename
-        if is_of_python(file) or file.startswith("<"):
+        if is_of_python(file) or file.startswith("<") or not self._is_shown(file):
             return None
         if event == "line" and not frame.f_code.co_name.startswith("<"):
             is_in_own_line = self.running is not None and not is_library(self.running[0])
