@@ -50,6 +50,9 @@ _ENDS = (
 #: The built-in types of a `_Container`. A subclass comes before its base.
 _CONTAINERS = (collections.OrderedDict, dict, list, set, collections.deque, bytearray)
 
+#: The ways to look up a variable of a module by a computed name.
+_LOOKUPS = frozenset(("getattr", "vars", "__dict__"))
+
 #: What Python itself keeps in modules and classes. It adds some of them only on demand.
 _NAMES_OF_PYTHON = frozenset(
     "__abstractmethods__ __annotate_func__ __annotations__ __annotations_cache__ __builtins__ "
@@ -282,6 +285,15 @@ def _addresses(things: Iterable[Any]) -> bytes:
     return ctypes.string_at(id(items) + tuple.__basicsize__, len(items) * tuple.__itemsize__)
 
 
+def _raw_content(thing: Any) -> bytes | None:
+    """Returns the memory of an `array.array`, a NumPy array or the like, if code can change it."""
+    try:
+        with memoryview(thing) as view:
+            return None if view.readonly else view.tobytes()
+    except (TypeError, ValueError, BufferError):
+        return None
+
+
 def _sources_of_values(entries: dict[Any, Any]) -> _Sources:
     """Returns the quickest way to read the values of a dict."""
     # From Python 3.13 on, the collector may find the values of a `__dict__` only in its object.
@@ -349,6 +361,8 @@ class ModuleState:
         self._generators: dict[types.FrameType, str] = {}
         #: Each `itertools.count` with its variable and its first text. None can be set back.
         self._counters: list[tuple[Any, str, str]] = []
+        #: The objects whose content lies in raw memory, each with its variable and that content.
+        self._buffers: list[tuple[Any, str, bytes]] = []
 
         #: The changes that are in place, or `None` outside of all processes.
         self._current: Changes | None = None
@@ -531,6 +545,12 @@ class ModuleState:
         """Raises `ProtocolError` if an object is refused, or a predicate reads a change."""
         if self._refusal:
             raise ProtocolError(self._refusal)
+        for buffer, name, content in self._buffers:
+            if _raw_content(buffer) != content:
+                raise ProtocolError(
+                    f"A process has changed the {type(buffer).__name__} in {name}, which all "
+                    "processes would share. Give each process one of its own."
+                )
 
         for name in sorted(self.changed_names):
             for predicate, reads in self._reads.items():
@@ -594,7 +614,10 @@ class ModuleState:
             # The present value of a variable may be an object that the running process has made.
             watched = self._globals[id(namespace)]
             reached = list(names)
-            if namespace is variables and "globals" in names:
+            # With a computed name, the function may reach any variable of the module.
+            is_named = namespace is not variables or "modules" in names
+            may_look_up = is_named and not _LOOKUPS.isdisjoint(names)
+            if may_look_up or (namespace is variables and "globals" in names):
                 reached += [name for name in watched.first if not name.endswith("__")]
             for name in reached:
                 self._add_module(watched.first.get(name), namespaces)
@@ -704,6 +727,8 @@ class ModuleState:
 
         if issubclass(cls, _CONTAINERS):
             self._watch(_Container(thing, name))
+        elif (content := _raw_content(thing)) is not None:
+            self._buffers.append((thing, name, content))
         parts = [cls, *gc.get_referents(thing)]
         if any("__slots__" in vars(base) for base in cls.__mro__):
             self._watch(_Namespace(thing, name))

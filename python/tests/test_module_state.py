@@ -127,6 +127,11 @@ PACKAGES = {
         _table = {}
         def offer(me): return globals()["_table"].setdefault("leader", me)
         """,
+    "a computed attribute of a module": """
+        import sys
+        _table = {}
+        def offer(me): return getattr(sys.modules[__name__], "_table").setdefault("leader", me)
+        """,
     "a member of an enum": """
         import enum
         class Region(enum.Enum):
@@ -323,6 +328,18 @@ def test_a_generator_that_all_processes_would_share_is_refused(install, election
         def offer(me): return _offers.send(me)
         """)
     with pytest.raises(q.ProtocolError, match="share the generator in electing._offers"):
+        q.check(election("import electing"))
+
+
+def test_an_array_that_all_processes_would_share_is_refused(install, election):
+    install("""
+        import array
+        _offers = array.array("i", [-1])
+        def offer(me):
+            if _offers[0] < 0: _offers[0] = me
+            return _offers[0]
+        """)
+    with pytest.raises(q.ProtocolError, match="changed the array in electing._offers"):
         q.check(election("import electing"))
 
 
