@@ -3,6 +3,7 @@
 import datetime
 import os
 import random
+import re
 import socket
 import subprocess
 import sys
@@ -331,6 +332,18 @@ def test_a_process_that_may_poll_for_ever_does_not_pass_for_live(program):
     with pytest.raises(q.UnfinishedError, match="program0.py:20.*recovery_ms"):
         q.check(program(body, DONE))
     assert q.check(program(body, f"{DONE}\nrecovery_ms = 20_000")).violated == ["done"]
+
+
+def test_a_verdict_says_that_runs_which_poll_fast_were_cut_off(program):
+    # These runs end long before liveness is due, and once counted as tests of it.
+    body = """
+    is_lucky = random.randrange(2)
+    while not await self.store.echo(is_lucky):
+        await asyncio.sleep(0.01)
+    """
+    verdict = q.check(program(body, f"{DONE}\nrecovery_ms = 60_000"))
+    assert not verdict.violated
+    assert re.search("Liveness was not judged in|runs cut off", str(verdict)), verdict
 
 
 def test_random_runs_go_beyond_the_bounds(program):
