@@ -16,8 +16,11 @@ use quorate_kernel::{MutantInfo, Timing};
 
 use crate::explain::museum::{self, Exhibit};
 
-/// The time after which a search ends without an answer. The chosen questions need far less.
+/// The time for a search that may have no end, such as one of the whole model on the screen.
 const BUDGET: Duration = Duration::from_secs(10);
+/// The time for a search that is known to end within seconds. It is generous, so that a slow or
+/// busy machine gives the same answer.
+const CHOSEN_BUDGET: Duration = Duration::from_secs(60);
 
 /// The largest group whose rounds are searched whole.
 const SEARCHED_MAX: u16 = 6;
@@ -132,11 +135,13 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
     }
     let attacked = &shown.subject.require;
 
-    let ask = |mut question: Question| {
+    let ask_within = |mut question: Question, budget| {
         let moved = shown.subject.set.iter().filter(|(key, _)| names.contains(&key.as_str()));
         question.subject.set.extend(moved.map(|(key, value)| (key.clone(), value.clone())));
-        quorate::ask(catalogue, &question.budget(BUDGET))
+        quorate::ask(catalogue, &question.budget(budget))
     };
+    let ask = |question| ask_within(question, BUDGET);
+    let ask_chosen = |question| ask_within(question, CHOSEN_BUDGET);
     let sample = || ask(shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS));
     // A moved threshold is a number of processes, which means something else in another group.
     let suits_thresholds = |question: &Question| {
@@ -154,7 +159,7 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
         let Some(known_bug) = known_bug.filter(|_| verdict.violated().is_empty()) else {
             return Ok(verdict);
         };
-        let other = ask(known_bug)?;
+        let other = ask_chosen(known_bug)?;
         return Ok(if other.violated().is_empty() { verdict } else { other });
     }
     // Timers simulate these rounds, which no search can follow under synchrony.
@@ -162,7 +167,7 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
         return sample();
     }
     if let Some(known_bug) = known_bug {
-        let verdict = ask(known_bug)?;
+        let verdict = ask_chosen(known_bug)?;
         if !verdict.violated().is_empty() || attacked.len() == 1 {
             return Ok(verdict);
         }
@@ -190,7 +195,7 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
             return ask(bounded).or(sampled);
         }
     }
-    ask(bounded)
+    ask_chosen(bounded)
 }
 
 /// Gives `bounded` each kind of fault that `shown` has beyond the model of its protocol, because a
