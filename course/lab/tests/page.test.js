@@ -469,6 +469,12 @@ test("a proof does not speak for a run beyond its bounds, or for a question abou
   await change("p2", "a bit of its state flips");
   await until(".view", "agreement is violated");
   await click("Break it");
+  await until(".status", /^It breaks: the run below violates agreement, which is not promised here/);
+
+  // The random runs of "Break it" end before this seed.
+  await open("#sweep+ben-or+-n+5+-f+2+--set+decide=2+--require+agreement+--seed+1086+--runs+1");
+  await until(".view", "agreement is violated");
+  await click("Break it");
   await until(".status", /^The run below violates agreement/);
 });
 

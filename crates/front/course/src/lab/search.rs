@@ -142,7 +142,7 @@ pub(super) fn break_it(catalogue: &Catalogue, shown: &Question) -> Result<Verdic
     };
     let ask = |question| ask_within(question, BUDGET);
     let ask_chosen = |question| ask_within(question, CHOSEN_BUDGET);
-    let sample = || ask(shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS));
+    let sample = || ask_chosen(shown.clone().method(Method::Sweep).runs(SAMPLED_RUNS));
     // A moved threshold is a number of processes, which means something else in another group.
     let suits_thresholds = |question: &Question| {
         !has_moved_threshold(&experiment, &shown) || question.group == shown.group
