@@ -50,6 +50,9 @@ const CHECKS_MAX: usize = 2;
 const LARGE_RUNS: u64 = 2_000;
 const LARGE_TIME: Duration = Duration::from_secs(10);
 
+/// The time for the search of a long duel if there is no budget. For Paxos it needs a few seconds.
+const DUEL_TIME: Duration = Duration::from_secs(60);
+
 /// Returns the handlers of an experiment as a machine, or a clause that says why there is none.
 fn machine(experiment: &Experiment) -> std::result::Result<Box<dyn Machine>, String> {
     if !experiment.descriptor.roles.is_empty() {
@@ -412,7 +415,11 @@ impl<'a> Attempt<'a> {
             names.iter().filter(|name| !is_no_panic(name)).cloned().collect();
 
         if group.n <= SMALL_N_MAX {
-            return check(&experiment.with(question.rounds(Max::Any))?);
+            let found = check(&experiment.with(question.clone().rounds(Max::Any))?)?;
+            if found.is_proved || !found.violations.is_empty() {
+                return Ok(found);
+            }
+            return self.search_long_duel(group, question, check);
         }
 
         // A random run of a large group may be cut off before all have decided, and would then seem
@@ -436,6 +443,35 @@ impl<'a> Attempt<'a> {
         question.budget.budget.get_or_insert(experiment.resources.elapsed() + LARGE_TIME);
         question.search.guided = Some(100);
         check(&experiment.with(question)?)
+    }
+
+    /// Searches the runs in which two of three processes propose different values, and each tries
+    /// twice. Some bugs need that many ballots, such as a count of votes that outlives its ballot.
+    /// The usual search spends its work on crashes and on a third proposer before it gets there.
+    fn search_long_duel(
+        &self,
+        group: Group,
+        mut question: Question,
+        check: CheckOneSize,
+    ) -> Result<OneSize> {
+        let experiment = self.experiment;
+        let open = OneSize { violations: Vec::new(), is_proved: false };
+        question.subject.require.retain(|name| name != TERMINATION);
+
+        // An interpreter would not get far enough in the time that a user waits.
+        let is_compiled = experiment.capabilities.handler_cost == 1;
+        let has_duel = group == Group { n: 3, f: 1 } && have_all_inputs(experiment);
+        if !is_compiled || !has_duel || question.subject.require.is_empty() {
+            return Ok(open);
+        }
+
+        question.budget.budget.get_or_insert(experiment.resources.elapsed() + DUEL_TIME);
+        let duel = question.inputs(["0", "1", "-"]).rounds(2).max_timeouts(3).max_crashes(0);
+        // A protocol with only one value has no such inputs.
+        let Ok(duel) = experiment.with(duel) else { return Ok(open) };
+
+        // A search within these bounds proves nothing about the group.
+        Ok(OneSize { is_proved: false, ..check(&duel)? })
     }
 }
 
