@@ -5,7 +5,7 @@ use std::fmt::{self, Debug};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use quorate::kernel::engine::{self, HandlerEvent};
-use quorate::kernel::{Annotations, Effects, InputOf, OutputOf, TimerCommand};
+use quorate::kernel::{Annotations, Effects, Form, InputOf, OutputOf, Reflect, TimerCommand};
 use quorate::node::{Node, Out, say};
 use quorate::prelude::*;
 use quorate::problems::{LeaderElection, LogOutput, LogRequest, ReplicatedLog};
@@ -63,13 +63,15 @@ impl Spoken for LeaderElection {
 
 /// Data whose text is its fingerprint. With a faster hash, two messages have had the same one.
 ///
-/// The fingerprint is made of the full text, because ballots have no hash while a node runs.
+/// The fingerprint is made of the exact term, because ballots have no hash while a node runs. The
+/// usual text would not do: it shows only the last index of Raft's snapshot, so two snapshots once
+/// had one fingerprint, and the audit took the node for nondeterministic.
 #[derive(Clone)]
 struct Hashed<T>(T);
 
-impl<T: Debug> Debug for Hashed<T> {
+impl<T: Reflect> Debug for Hashed<T> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = format!("{:?}", self.0);
+        let text = format!("{:?}", self.0.to_term(Form::Exact));
         write!(out, "Data {:x}", BuildHasherDefault::<DefaultHasher>::new().hash_one(text))
     }
 }
