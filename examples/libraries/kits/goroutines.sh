@@ -112,6 +112,14 @@ for calls in hold:hold hold:try read:write write:read slot:slot; do
     expect 'error * at habits.go:* is shared with another node*' give "!call ${calls%:*} 1" '!boot 0 2 -' "call ${calls#*:} 2"
 done
 
+# A second installation of Go once got the first one's runtime from the cache, with its paths. The
+# kit then took the standard library for the user's code. This compiles the runtime again, so it is slow.
+if [[ -n "${SOAK_SEED:-}" ]]; then
+    ln -s "$(go env GOROOT)" "$scratch/goroot"
+    GOROOT="$scratch/goroot" "$scratch/overlay" build -o "$scratch/moved" ./goroutines
+    node="$scratch/moved" expect 'error * at habits.go:*' give '!call hold 1' '!boot 0 2 -' 'call hold 2'
+fi
+
 # Each node gets its own disk back. A disk that its text does not name is refused.
 as=keeper expect 'now owner 1' give 'call keep 1' '!use 1' 'boot 1 2 -' 'boot 1 2 first'
 as=keeper expect 'error the disk "first" has changed since Describe*' give 'call keep 1' 'call alias 2' 'boot 0 2 first'

@@ -186,6 +186,13 @@ func changedFiles(version, sources string) (map[string]string, error) {
 			files[filepath.Join(filepath.Dir(path), "quorate_bubble.go")] = declarations(packageClause)
 		}
 	}
+
+	// Go's cache shares a package between two installations of one release, but a changed file keeps
+	// the path at which it was first compiled. The kit tells the standard library by its path, so each
+	// installation needs texts of its own.
+	for path := range files {
+		files[path] += fmt.Sprintf("\n// This copy is for %q.\n", sources)
+	}
 	return files, nil
 }
 
