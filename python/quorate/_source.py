@@ -1,0 +1,376 @@
+"""Gives the source of loaded code. No other module reads or parses the user's files.
+
+Some mistakes can be seen only in the source, such as an invariant that asserts a generator. Python
+keeps only bytecode, so the file must be read again, and it may be gone or have been edited by then.
+A text therefore counts as the source of some code only if it compiles to that code.
+
+The functions here raise `MissingSource`, and never return an empty tree in its place. A safeguard
+asks through `Sources`, which remembers each failure, so that the check then gives no proof
+(decision 0088).
+"""
+
+from __future__ import annotations
+import __future__
+
+import ast
+import contextlib
+import functools
+import inspect
+import linecache
+import os
+import sys
+import tokenize
+import types
+import warnings
+from collections.abc import Iterator
+from typing import Any
+
+from ._errors import ProtocolError
+
+Definition = ast.FunctionDef | ast.AsyncFunctionDef
+
+#: What tells the functions and classes of a file apart: the first line and the name.
+_Head = tuple[int, str]
+
+#: What must be equal in two code objects, beside their constants. Coverage relies on the lines.
+_COMPARED = ("co_code", "co_linetable", "co_names", "co_varnames", "co_freevars", "co_argcount")
+
+_ADVICE_FOR_TEXT = (
+    "Put that code into a .py file, or into a cell of a notebook without %%time, and run it there."
+)
+_ADVICE_FOR_EDIT = (
+    "Start Python again, or load the module again with importlib.reload and take the class from it."
+)
+_ADVICE_FOR_ENCODING = (
+    "Save it as UTF-8, and not as UTF-16 or Windows-1252. For Windows-1252, the first line "
+    "`# coding: cp1252` will do too."
+)
+
+
+class MissingSource(Exception):
+    """The source of some code cannot be had. Its text says why, and what the user can do."""
+
+
+def first_line(statement: Definition | ast.ClassDef) -> int:
+    """Returns the `co_firstlineno` of a definition, which is the line of its first decorator."""
+    return min([statement.lineno, *(mark.lineno for mark in statement.decorator_list)])
+
+
+def with_nested(code: types.CodeType) -> list[types.CodeType]:
+    """Returns some code and that of all functions and classes within it, breadth first."""
+    codes = [code]
+    for outer in codes:
+        codes += [constant for constant in outer.co_consts if isinstance(constant, types.CodeType)]
+    return codes
+
+
+def is_generated(function: types.FunctionType) -> bool:
+    """Returns true for a method that Python has made from text, for a dataclass or a namedtuple."""
+    code = function.__code__
+    if code.co_filename != "<string>":
+        return False
+    if str(function.__globals__.get("__name__")).startswith("namedtuple_"):
+        return True
+
+    # A dataclass gets its methods from within a function of this name, which 3.10 does not record.
+    is_nested = bool(code.co_flags & inspect.CO_NESTED)
+    outer = getattr(code, "co_qualname", "__create_fn__")
+    return is_nested and code.co_name.startswith("__") and outer.startswith("__create_fn__")
+
+
+def _is_same(loaded: Any, compiled: Any) -> bool:
+    """Returns true if two code objects, or two of their constants, mean the same."""
+    if not (isinstance(loaded, types.CodeType) and isinstance(compiled, types.CodeType)):
+        if type(loaded) is not type(compiled):
+            return False
+        # The compiler may have folded an expression to NaN, which is not equal to itself.
+        return bool(loaded == compiled) or repr(loaded) == repr(compiled)
+
+    for field in ("co_name", "co_firstlineno", *_COMPARED):
+        if getattr(loaded, field) != getattr(compiled, field):
+            return False
+    if len(loaded.co_consts) != len(compiled.co_consts):
+        return False
+    return all(map(_is_same, loaded.co_consts, compiled.co_consts))
+
+
+@contextlib.contextmanager
+def _without_warnings() -> Iterator[None]:
+    """Python has given its warnings on a text when it first compiled that."""
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        yield
+
+
+def _module_of(file: str) -> types.ModuleType | None:
+    """Returns the module that was imported from a file, if there is one."""
+    for module in list(sys.modules.values()):
+        if type(module) is types.ModuleType and vars(module).get("__file__") == file:
+            return module
+    return None
+
+
+class Source:
+    """The text of a file or of a notebook's cell. Checks share its tree, so none may change it."""
+
+    def __init__(self, file: str, text: str, is_cell: bool) -> None:
+        """Raises `SyntaxError` or `ValueError` if the text is not Python."""
+        self.file = file
+        self.text = text
+        self._is_cell = is_cell
+        with _without_warnings():
+            self.tree = ast.parse(text, file)
+        #: The code objects of the text, for each way in which it has been compiled.
+        self._compiled: dict[tuple[bool, int], dict[_Head, list[types.CodeType]]] = {}
+
+    @functools.cached_property
+    def _statements(self) -> dict[_Head, Definition | ast.ClassDef]:
+        nodes = (
+            node for node in ast.walk(self.tree) if isinstance(node, Definition | ast.ClassDef)
+        )
+        return {(first_line(node), node.name): node for node in nodes}
+
+    def definition(self, code: types.CodeType) -> Definition | None:
+        """Returns the `def` of some code. A lambda, a comprehension or a class has none."""
+        statement = self._statements.get((code.co_firstlineno, code.co_name))
+        return statement if isinstance(statement, Definition) else None
+
+    def compiles_to(self, code: types.CodeType) -> bool:
+        """Returns true if the text is the source of some loaded code."""
+        head = (code.co_firstlineno, code.co_name)
+        if self._is_cell:
+            # A shell transforms a cell and compiles it in pieces, which changes the bytecode. But
+            # it has stored the text that it ran, and an edited cell is stored anew.
+            return head in self._statements or code.co_name.startswith("<")
+
+        # `exec` passes this import from `__future__` on to the text that it runs.
+        flags = code.co_flags & __future__.annotations.compiler_flag
+        for as_imported in (False, True):
+            way = (as_imported, flags)
+            if way not in self._compiled:
+                self._compiled[way] = self._codes(as_imported, flags)
+            if any(_is_same(code, candidate) for candidate in self._compiled[way].get(head, ())):
+                return True
+        return False
+
+    def _codes(self, as_imported: bool, flags: int) -> dict[_Head, list[types.CodeType]]:
+        try:
+            with _without_warnings():
+                if as_imported:
+                    module = self._compile_as_imported()
+                else:
+                    module = compile(self.text, self.file, "exec", flags, dont_inherit=True)
+        except SyntaxError:
+            # An edit has left a text that parses, but from which no loaded code can have come.
+            return {}
+
+        codes: dict[_Head, list[types.CodeType]] = {}
+        for code in with_nested(module) if module else ():
+            codes.setdefault((code.co_firstlineno, code.co_name), []).append(code)
+        return codes
+
+    def _compile_as_imported(self) -> types.CodeType | None:
+        """Compiles the text as the import hook of its module does, which may add to the code."""
+        loader: Any = getattr(_module_of(self.file), "__loader__", None)
+
+        # pytest rewrites assertions. It may have dropped the module from `sys.modules` since.
+        rewriting = sys.modules.get("_pytest.assertion.rewrite")
+        if rewriting and (loader is None or isinstance(loader, rewriting.AssertionRewritingHook)):
+            tree = ast.parse(self.text, self.file)
+            config = getattr(loader, "config", None)
+            rewriting.rewrite_asserts(tree, self.text.encode(), self.file, config)
+            return compile(tree, self.file, "exec", dont_inherit=True)
+
+        # Tools such as typeguard add their checks in this method of a loader.
+        if hasattr(loader, "source_to_code"):
+            code: types.CodeType = loader.source_to_code(self.text, self.file)
+            return code
+        return None
+
+
+_parsed = functools.lru_cache(maxsize=256)(Source)
+
+#: The text of each file that the package itself has executed, by its absolute path.
+_executed: dict[str, str] = {}
+
+#: What the present check has read: the source of each file, or the reason why it has none.
+_read: dict[str, Source | str] = {}
+
+
+def forget_files() -> None:
+    """Begins a check. It reads each file anew and only once, so all its parts see one text."""
+    _read.clear()
+
+
+def _text_on_disk(file: str) -> str:
+    try:
+        with tokenize.open(file) as stream:
+            text = stream.read()
+    except OSError as error:
+        raise MissingSource(f"{file} cannot be read: {error.strerror}.") from None
+    except (SyntaxError, UnicodeError, LookupError) as error:
+        raise MissingSource(f"{file} cannot be decoded ({error}). {_ADVICE_FOR_ENCODING}") from None
+
+    if "\0" in text:
+        raise MissingSource(f"{file} has null bytes, so it is no text. {_ADVICE_FOR_ENCODING}")
+    return text
+
+
+def read_for_execution(file: str) -> str:
+    """Returns the text of a file. It stays the source of that file, whatever happens to the disk.
+
+    Raises `MissingSource` if the file cannot be read or decoded.
+    """
+    text = _text_on_disk(file)
+    path = os.path.abspath(file)
+    _executed[path] = text
+    _read.pop(path, None)
+    # Tracebacks and messages take their lines from here. Python keeps an entry that has no time.
+    linecache.cache[path] = (len(text), None, [f"{line}\n" for line in text.split("\n")], path)
+    return text
+
+
+def _text_and_kind(file: str) -> tuple[str, bool]:
+    """Returns the text that has a name, and whether it is a cell, which a shell has stored."""
+    if file in _executed:
+        return _executed[file], False
+    # All texts that are given to `exec` have this name, so it can stand for none of them.
+    if file == "<string>":
+        raise MissingSource(f"Python keeps no text for exec or python -c. {_ADVICE_FOR_TEXT}")
+
+    # This drops the lines of a file that has changed. The lines of a cell stay.
+    linecache.checkcache(file)
+    stored = linecache.cache.get(file, ())
+    has_time = len(stored) != 4 or stored[1] is not None
+    if os.path.isfile(file) and has_time:
+        return _text_on_disk(file), False
+
+    # The lines come from a notebook, from doctest, or from the loader of a zip file.
+    module = _module_of(file)
+    lines = linecache.getlines(file, vars(module) if module else None)
+    if lines:
+        return "".join(lines), True
+    if file.startswith("<"):
+        raise MissingSource(f"Python keeps no text for {file}. {_ADVICE_FOR_TEXT}")
+    raise MissingSource(f"{file} does not exist. Put it there, or import the code from its file.")
+
+
+def _changed(file: str) -> MissingSource:
+    return MissingSource(f"{file} has changed since Python loaded it. {_ADVICE_FOR_EDIT}")
+
+
+def source_of_file(file: str) -> Source:
+    """Returns the source with a name, as this check has first read it, or raises `MissingSource`.
+
+    It may have been edited since it was loaded. Only `source_of` can tell.
+    """
+    if file not in _read:
+        try:
+            _read[file] = _parsed(file, *_text_and_kind(file))
+        except MissingSource as missing:
+            _read[file] = str(missing)
+        except (SyntaxError, ValueError):
+            _read[file] = str(_changed(file))
+
+    source = _read[file]
+    if isinstance(source, str):
+        raise MissingSource(source)
+    return source
+
+
+def source_of(code: types.CodeType) -> Source:
+    """Returns the text from which some code was compiled, or raises `MissingSource`."""
+    source = source_of_file(code.co_filename)
+    if not source.compiles_to(code):
+        raise _changed(code.co_filename)
+    return source
+
+
+def definition_of(function: Any) -> Definition | None:
+    """Returns the `def` of a function, or of the one that it wraps, or raises `MissingSource`.
+
+    It is `None` for a lambda, and for an object that is no function.
+    """
+    code = getattr(inspect.unwrap(function), "__code__", None)
+    return source_of(code).definition(code) if code else None
+
+
+def cells_of(variables: dict[str, Any]) -> list[Source]:
+    """Returns the cells that IPython has run with some globals, in their order."""
+    cells = []
+    for number, text in enumerate(variables.get("_ih", ())):
+        # A cell that is not Python has run nothing.
+        with contextlib.suppress(SyntaxError, ValueError):
+            cells.append(_parsed(f"In[{number}]", text, True))
+    return cells
+
+
+class Sources:
+    """The source of the code of one check, as its safeguards ask for it.
+
+    A method returns `None` if the source is missing. The safeguard may then skip that code, because
+    the gap is recorded here, and `notes_on` keeps the check from giving a proof.
+    """
+
+    def __init__(self) -> None:
+        #: Names the first code that has no source, and says why and what to do.
+        self._gap: str | None = None
+        #: The files that are not the source of some code that has their name. What comes from
+        #: "<string>" is either generated, or has left a gap when it was required.
+        self._unreliable = {"<string>"}
+
+    def _note(self, what: str, file: str, missing: MissingSource) -> None:
+        self._unreliable.add(file)
+        if self._gap is None:
+            harm = "some mistakes can be seen only there"
+            self._gap = f"the source of {what} is missing, and {harm}. {missing}"
+
+    def require(self, function: types.FunctionType) -> None:
+        """Compares a function with its source. One that Python has generated needs none."""
+        if not is_generated(function):
+            self._compare(function.__code__, function.__name__)
+
+    def require_class(self, cls: type, around: types.CodeType) -> None:
+        """Compares the module or the function that has defined a class with its source."""
+        self._compare(around, cls.__name__)
+
+    def _compare(self, code: types.CodeType, name: str) -> None:
+        try:
+            source_of(code)
+        except MissingSource as missing:
+            self._note(name, code.co_filename, missing)
+
+    def note_edit(self, file: str, name: str) -> None:
+        """Records that a safeguard has found a class to differ from its statement in a file."""
+        self._note(name, file, _changed(file))
+
+    def of_file(self, file: str) -> Source | None:
+        """Returns the source of a file. Its code must have been given to `require` before."""
+        if file in self._unreliable:
+            return None
+        try:
+            return source_of_file(file)
+        except MissingSource as missing:
+            self._note(os.path.basename(file), file, missing)
+            return None
+
+    def definition(self, code: types.CodeType) -> Definition | None:
+        """Returns the `def` of some code. It is also `None` for a lambda or a comprehension."""
+        source = self.of_file(code.co_filename)
+        return source.definition(code) if source else None
+
+    def has_gap(self) -> bool:
+        """Returns true if any source has been missing."""
+        return self._gap is not None
+
+    def notes_on(self, outcome: str, is_check: bool) -> list[str]:
+        """Returns what a verdict must say of missing source, or raises `ProtocolError`.
+
+        Even a check that is inconclusive may have proved some of its requirements.
+        """
+        if self._gap is None:
+            return []
+        if is_check and outcome != "violated":
+            raise ProtocolError(f"No counterexample was found, but there is no proof: {self._gap}")
+        assert outcome != "proved", "only a check proves anything"
+        return [f"Only a counterexample can be relied on, because {self._gap}"]
