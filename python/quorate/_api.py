@@ -480,9 +480,15 @@ _statements = weakref.WeakKeyDictionary()
 def _note_statement(cls: type) -> None:
     """Remembers where a class is defined. Only `Base.__init_subclass__` may call it."""
     frame: Any = sys._getframe(2)
-    while frame.f_code.co_name == "__init_subclass__":
+    # A metaclass, such as that of `abc.ABC`, runs between the statement and this call.
+    while frame.f_code.co_name in ("__init_subclass__", "__new__") and frame.f_back:
         frame = frame.f_back
     _statements[cls] = frame.f_code, frame.f_lineno or 0
+
+
+def code_around_class(cls: type) -> types.CodeType | None:
+    """Returns the module or the function that has defined a protocol, if known."""
+    return _statements[cls][0] if cls in _statements else None
 
 
 def line_of_class(cls: type) -> Place | None:
