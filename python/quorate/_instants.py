@@ -17,7 +17,6 @@ import ast
 import dataclasses
 import datetime
 import functools
-import linecache
 import math
 import re
 import sys
@@ -28,6 +27,7 @@ from fractions import Fraction
 from typing import Any, Literal, NoReturn, TypeVar, final
 
 from ._errors import Cancelled, ProtocolError, QuestionError, caller, is_library
+from ._source import MissingSource, source_of_file
 
 T = TypeVar("T")
 
@@ -292,14 +292,16 @@ def _is_reporting() -> bool:
     return False
 
 
-@functools.lru_cache(maxsize=32)
 def _reporting_lines(file: str) -> set[int]:
     """Returns the lines of a file on which no statement does more than print, log or raise."""
     try:
-        tree = ast.parse("".join(linecache.getlines(file)))
-    except (SyntaxError, ValueError):
+        return _reporting_lines_of(source_of_file(file).tree)
+    except MissingSource:
         return set()
 
+
+@functools.lru_cache(maxsize=32)
+def _reporting_lines_of(tree: ast.Module) -> set[int]:
     reporting: set[int] = set()
     others: set[int] = set()
     for node in ast.walk(tree):

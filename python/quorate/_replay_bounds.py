@@ -11,13 +11,13 @@ import ast
 import asyncio
 import collections
 import functools
-import linecache
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from ._errors import Place
 from ._handlers import Call
 from ._places import running_frames, shown
+from ._source import MissingSource, source_of_file
 from ._tasks import Request
 
 #: What is repeated outside a `while` loop may happen so many times as often as one in it.
@@ -38,14 +38,17 @@ class Bounds(NamedTuple):
     cancellations: int
 
 
-@functools.lru_cache(maxsize=256)
 def _while_loops(file: str) -> dict[int, int]:
     """Maps each line of a file that is in a `while` loop to the head of the innermost one."""
     try:
-        tree = ast.parse("".join(linecache.getlines(file)))
-    except (SyntaxError, ValueError):
+        return _while_loops_of(source_of_file(file).tree)
+    except MissingSource:
+        # The waits of its loops are still bounded, as those outside of any loop are.
         return {}
 
+
+@functools.lru_cache(maxsize=256)
+def _while_loops_of(tree: ast.Module) -> dict[int, int]:
     heads = {}
     # Outer nodes come first, so inner loops replace them.
     nodes: list[ast.AST] = [tree]
