@@ -186,9 +186,11 @@ class Graph:
 
         #: The nodes that can be reached. The first stands for the call, and is resumed like a wait.
         self.nodes = [Node("await", None, definition, [body], None)]
+        seen = set(self.nodes)
         for node in self.nodes:
             for following in (*node.successors, node.handler):
-                if following and following not in self.nodes:
+                if following and following not in seen:
+                    seen.add(following)
                     self.nodes.append(following)
 
         #: The local variables. `ERROR` is none, because it is read right after it is set.
@@ -399,7 +401,7 @@ class Graph:
             return self._split_update(statement)
 
         before: list[ast.stmt] = []
-        rest = type(statement)(**vars(statement))
+        rest = type(statement)(**_fields(statement))
         setattr(rest, field, self._hoist(_copy(expression), statement, before))
         return [*before, rest]
 
@@ -416,10 +418,10 @@ class Graph:
         before: list[ast.stmt] = []
         for owner, key in _operands(target):
             owner[key] = self._kept(owner[key], statement, before)
-        old_value = type(target)(**{**vars(target), "ctx": ast.Load()})
+        old_value = type(target)(**{**_fields(target), "ctx": ast.Load()})
         name = self._store(old_value, statement, before).id
 
-        update = ast.AugAssign(**vars(statement))
+        update = ast.AugAssign(**_fields(statement))
         update.target = ast.copy_location(ast.Name(name, ast.Store()), statement)
         return [*before, update, parse("x = y", statement, x=target, y=name)]
 
@@ -583,10 +585,19 @@ def live_after(node: Node) -> set[str]:
     return live
 
 
+def _fields(node: ast.AST) -> dict[str, Any]:
+    """Returns the parts and the position of a node, but nothing that other code has attached.
+
+    All trees share one `ast.Load` object, and IPython gives that a `parent` to show a traceback.
+    """
+    names = (*node._fields, *node._attributes)
+    return {name: getattr(node, name) for name in names if hasattr(node, name)}
+
+
 def _copy(node: Any) -> Any:
     """Copies a syntax tree. Hoisting changes it, and a `finally` block is hoisted several times."""
     if isinstance(node, ast.AST):
-        return type(node)(**{field: _copy(value) for field, value in vars(node).items()})
+        return type(node)(**{field: _copy(value) for field, value in _fields(node).items()})
     if type(node) is list:
         return [_copy(item) for item in node]
     return node
