@@ -14,9 +14,11 @@ from __future__ import annotations
 
 import ast
 import collections
+import functools
 import inspect
+import sys
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from ._ballots import Ballot
@@ -25,10 +27,13 @@ from ._errors import ProtocolError
 from ._inspection import Inspection, closure
 from ._values import Signed
 
-Definition = ast.FunctionDef | ast.AsyncFunctionDef
-
 #: The fields of objects that are not the user's. A method of the user may have the same name.
 _FOREIGN_FIELDS = {"name", "value", "args", *dir(range), *dir(Ballot), *dir(Signed)}
+
+_METHODS = (staticmethod, classmethod, types.MethodType)
+
+#: The longest chain of helpers whose results are followed. Each takes several of Python's frames.
+_HELPERS_MAX = 100
 
 _QUANTIFY = "Write all(...) or any(...) around it."
 _GENERATOR = f"is a generator, which is always true. {_QUANTIFY}"
@@ -61,22 +66,92 @@ def _conditions(root: ast.AST) -> Iterator[ast.expr]:
                 yield from tests
 
 
+class Lint:
+    """What the conditions of all functions share, so that nothing is worked out twice."""
+
+    def __init__(self, classes: list[type], inspection: Inspection) -> None:
+        self.inspection = inspection
+
+        #: For each name, what it is in each class that has it. It is `None` for a field.
+        self._members: dict[str, dict[type, list[Any]]] = collections.defaultdict(dict)
+        #: The classes that define each method, by its address, and those that inherit each class.
+        self._definers: dict[int, list[type]] = collections.defaultdict(list)
+        self._heirs: dict[type, list[type]] = collections.defaultdict(list)
+        for cls in {*classes, *inspection.classes}:
+            for base in cls.__mro__:
+                self._heirs[base].append(cls)
+        for base in self._heirs:
+            for name, member in vars(base).items():
+                self._members[name][base] = [member]
+                self._definers[id(member)].append(base)
+            for name in _annotated(base):
+                self._members[name].setdefault(base, []).append(None)
+
+        self._family = functools.cache(self._find_family)
+        self.methods = functools.cache(self._find_methods)
+        #: What `Conditions.reason_of_result` has said of each helper, for each wanted truth.
+        self._reasons: dict[tuple[types.FunctionType, bool | None], str | None] = {}
+        self._depth = 0
+
+    def definers(self, method: types.FunctionType) -> tuple[type, ...]:
+        """Returns the classes in whose bodies a method is."""
+        return tuple(self._definers.get(id(method), ()))
+
+    def _find_family(self, definers: tuple[type, ...]) -> set[type]:
+        """Returns the classes from which `self` may have its members, in a method of these."""
+        return {base for cls in definers for heir in self._heirs[cls] for base in heir.__mro__}
+
+    def _find_methods(self, name: str, definers: tuple[type, ...]) -> set[types.FunctionType]:
+        """Returns the methods with a name, or none if some class has other data by that name.
+
+        It looks in the family of some classes, or without any in all of the user's classes.
+        """
+        members = self._members[name]
+        classes = members.keys() & self._family(definers) if definers else members
+        return _as_functions(name, [member for cls in classes for member in members[cls]])
+
+    def reason_of_result(self, helper: types.FunctionType, wanted: bool | None) -> str | None:
+        """Says why the truth of a function's result means nothing, or is `None`."""
+        key = (helper, wanted)
+        if key not in self._reasons and self._depth < _HELPERS_MAX:
+            # This ends a recursion.
+            self._reasons[key] = None
+            self._depth += 1
+            self._reasons[key] = Conditions(helper, self).reason_of_result(wanted)
+            self._depth -= 1
+        return self._reasons.get(key)
+
+
+def _annotated(cls: type) -> Iterable[str]:
+    """Returns the names that a class annotates."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        # Annotations are evaluated on demand, and may name what only a type checker imports.
+        return annotationlib.get_annotations(cls, format=annotationlib.Format.FORWARDREF)
+    return inspect.get_annotations(cls)
+
+
+def _as_functions(name: str, things: list[Any]) -> set[types.FunctionType]:
+    """Returns the functions that some things are, or none if one of them is something else."""
+    # A function under another name, as in `on_error = print`, is a setting that may be `None`.
+    functions: list[Any] = [
+        thing.__func__ if isinstance(thing, _METHODS) else thing for thing in things
+    ]
+    if all(inspect.isfunction(function) and function.__name__ == name for function in functions):
+        return {*functions}
+    return set()
+
+
 class Conditions:
     """The conditions of one function."""
 
-    def __init__(
-        self,
-        function: types.FunctionType,
-        definition_of: Callable[[types.CodeType], Definition | None],
-        classes: list[type],
-        inspection: Inspection,
-    ) -> None:
+    def __init__(self, function: types.FunctionType, lint: Lint) -> None:
         self._function = function
-        self._definition_of = definition_of
-        self._classes = classes
-        self._inspection = inspection
-        #: Its syntax tree. Without a source it is `None`, and nothing is refused.
-        self._definition = definition_of(function.__code__)
+        self._lint = lint
+        self._inspection = lint.inspection
+        #: Its syntax tree. If the source is missing it is `None`, and the check gives no proof.
+        self._definition = lint.inspection.sources.definition(function.__code__)
         self._nodes = list(ast.walk(self._definition)) if self._definition else []
 
         #: How often each local name is bound, and to what if that is plain to see.
@@ -141,10 +216,10 @@ class Conditions:
         place = (self._function.__code__.co_filename, test.lineno)
         raise ProtocolError(f"{ast.unparse(test)} {reason}", place)
 
-    def _reason(self, node: ast.AST, wanted: bool | None, seen: frozenset[Any]) -> str | None:
+    def _reason(self, node: ast.AST, wanted: bool | None, seen: frozenset[str]) -> str | None:
         """Says why the truth of an expression means nothing, and what to write, or is `None`.
 
-        It follows variables and calls of helpers. `seen` has those on the way here, to end cycles.
+        It follows variables and calls of helpers. `seen` has the variables on the way here.
         """
         match node:
             case ast.GeneratorExp():
@@ -174,25 +249,12 @@ class Conditions:
                 return self._reason(operands[-1], wanted, seen)
             case ast.BoolOp(_, operands) if self._functions(operands[-1]):
                 return f"ends in {ast.unparse(operands[-1])}, which {_UNCALLED}"
-            case ast.Call(callee):
-                return self._reason_of_call(callee, wanted, seen)
+            case ast.Call(callee) if len(self._functions(callee)) == 1:
+                [helper] = self._functions(callee)
+                return self._lint.reason_of_result(helper, wanted)
         return None
 
-    def _reason_of_call(
-        self, callee: ast.expr, wanted: bool | None, seen: frozenset[Any]
-    ) -> str | None:
-        """Does what `_reason` does for a call, if exactly one function can be meant."""
-        helpers = self._functions(callee)
-        if len(helpers) != 1:
-            return None
-        [helper] = helpers
-        if helper in seen:
-            return None
-
-        conditions = Conditions(helper, self._definition_of, self._classes, self._inspection)
-        return conditions._reason_of_result(wanted, seen | {helper})
-
-    def _reason_of_result(self, wanted: bool | None, seen: frozenset[Any]) -> str | None:
+    def reason_of_result(self, wanted: bool | None) -> str | None:
         """Does what `_reason` does for the result of this function."""
         if inspect.isgeneratorfunction(self._function):
             return _GENERATOR
@@ -207,7 +269,7 @@ class Conditions:
             return None
 
         result = returns[0].value
-        reason = self._reason(result, wanted, seen)
+        reason = self._reason(result, wanted, frozenset())
         return f"returns {ast.unparse(result)}. That {reason}" if reason else None
 
     def _global(self, name: str) -> Any:
@@ -218,46 +280,23 @@ class Conditions:
         """Returns the functions that an expression may be, or none if it may be something else."""
         match node:
             case ast.Name(name) if not self._bindings[name]:
-                things = [self._global(name)]
+                return _as_functions(name, [self._global(name)])
             case ast.Attribute(receiver, name) if name not in self._inspection.assigned:
-                things = self._members(receiver, name)
-            case _:
-                return set()
-
-        # A function under another name, as in `on_error = print`, is a setting that may be `None`.
-        functions = [getattr(thing, "__func__", thing) for thing in things]
-        if all(
-            inspect.isfunction(function) and function.__name__ == name for function in functions
-        ):
-            return {*functions}
+                return self._methods(receiver, name)
         return set()
 
-    def _members(self, receiver: ast.expr, name: str) -> list[Any]:
-        """Returns all that `receiver.name` may be, with `None` for a field.
+    def _methods(self, receiver: ast.expr, name: str) -> set[types.FunctionType]:
+        """Returns the methods that `receiver.name` may be, or none if it may be a field.
 
-        The type of a receiver other than `self` is not known, so it may be any class of the user.
-        The list is empty if the receiver might also be some other object with such a field.
+        The type of a receiver other than `self` is not known, so it may be any class of the user,
+        or some other object with such a field.
         """
-        classes = [*self._classes, *self._inspection.classes]
-        owners = [cls for cls in classes if self._is_method_of(cls)]
-        if owners and ast.unparse(receiver) == "self":
-            classes = owners
-        elif name in _FOREIGN_FIELDS:
-            return []
-        elif "SimpleNamespace" in {*self._inspection.attributes, *self._function.__globals__}:
-            # Its fields are declared nowhere.
-            return []
+        if isinstance(receiver, ast.Name) and receiver.id == "self":
+            if definers := self._lint.definers(self._function):
+                return self._lint.methods(name, definers)
 
-        members: list[Any] = []
-        for cls in classes:
-            for base in cls.__mro__:
-                if name in getattr(base, "__annotations__", ()):
-                    members.append(None)
-                if name in vars(base):
-                    members.append(vars(base)[name])
-        return members
-
-    def _is_method_of(self, cls: type) -> bool:
-        return any(
-            member is self._function for base in cls.__mro__ for member in vars(base).values()
-        )
+        # The fields of a `SimpleNamespace` are declared nowhere.
+        scopes = (self._inspection.attributes, self._function.__globals__)
+        if name in _FOREIGN_FIELDS or any("SimpleNamespace" in names for names in scopes):
+            return set()
+        return self._lint.methods(name, ())

@@ -16,7 +16,6 @@ import enum
 import inspect
 import itertools
 import json
-import linecache
 import operator
 import sys
 import traceback
@@ -33,6 +32,7 @@ from ._instants import TIMER_MS_MAX, timer_ms
 from ._patterns import UNSET, Datum, Patterns, Seen, ballot_of, number_of
 from ._problems import as_value
 from ._roles import Constant
+from ._source import MissingSource, source_of_file
 from ._stand_ins import (
     EACH,
     ME,
@@ -156,8 +156,8 @@ def _check_loop(frame: types.FrameType) -> None:
 def _loop_at(file: str, line: int) -> tuple[ast.FunctionDef | None, ast.For | None]:
     """Returns the innermost function with a loop that begins in a line, and that loop."""
     try:
-        tree = ast.parse("".join(linecache.getlines(file)))
-    except SyntaxError:
+        tree = source_of_file(file).tree
+    except MissingSource:
         return None, None
 
     # The walk reaches a function before those that are nested in it.

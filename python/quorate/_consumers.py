@@ -15,10 +15,11 @@ import ast
 import dis
 import functools
 import itertools
-import linecache
 from collections.abc import Callable, Iterable
 from types import CodeType, FrameType
 from typing import Any
+
+from ._source import MissingSource, source_of_file
 
 #: What must hold of the items for a consumer to ignore their order.
 Condition = Callable[[Iterable[Any]], bool]
@@ -75,17 +76,17 @@ def _has_pure_parts(node: ast.AST) -> bool:
     return True
 
 
-class _Source:
-    """The syntax tree of a file."""
+class _Expressions:
+    """The expressions of a file."""
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, tree: ast.Module) -> None:
         self.parents: dict[ast.AST, ast.AST] = {}
         #: Each expression by its lines and columns, in the form of an instruction's `positions`.
         self.at: dict[Any, ast.expr] = {}
         #: The names that the file binds anywhere, and that may therefore be no built-in functions.
         self.bound: set[str] = set()
 
-        for node in ast.walk(ast.parse(text)):
+        for node in ast.walk(tree):
             for child in ast.iter_child_nodes(node):
                 self.parents[child] = node
             if isinstance(node, ast.expr):
@@ -135,22 +136,22 @@ class _Source:
         return None
 
 
-_source = functools.lru_cache(maxsize=16)(_Source)
+_expressions_of = functools.lru_cache(maxsize=64)(_Expressions)
 
 
 @functools.lru_cache(maxsize=4096)
-def _consumer(file: str, code: CodeType, offset: int) -> tuple[Condition | None, CodeType | None]:
+def _consumer(
+    tree: ast.Module, code: CodeType, offset: int
+) -> tuple[Condition | None, CodeType | None]:
     """Returns when the instruction at `offset` ignores the order of the container that it reads.
 
     If it calls a built-in function, the second result is the code of the operand. The condition
     then applies only if that operand is the container itself.
     """
     instruction = [step for step in dis.get_instructions(code) if step.offset <= offset][-1]
-    linecache.checkcache(file)
-    try:
-        source = _source("".join(linecache.getlines(file)))
-        node = source.at[getattr(instruction, "positions", None)]
-    except (SyntaxError, KeyError):
+    source = _expressions_of(tree)
+    node = source.at.get(getattr(instruction, "positions", None))
+    if node is None:
         return None, None
 
     # A loop begins. Its position is that of the comprehension or of the iterable.
@@ -174,7 +175,12 @@ def _consumer(file: str, code: CodeType, offset: int) -> tuple[Condition | None,
 
 def ignores_order(frame: FrameType, container: Any, items: Iterable[Any]) -> bool:
     """Returns true if the frame is about to use these items of a container in no order."""
-    condition, operand = _consumer(frame.f_code.co_filename, frame.f_code, frame.f_lasti)
+    try:
+        tree = source_of_file(frame.f_code.co_filename).tree
+    except MissingSource:
+        return False
+
+    condition, operand = _consumer(tree, frame.f_code, frame.f_lasti)
     if condition is None:
         return False
 

@@ -18,14 +18,13 @@ from __future__ import annotations
 
 import ast
 import inspect
-import linecache
-import os
 import types
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from ._control_flow import PREFIX, RESULT, Graph, Node, assigned, live_after, parse
 from ._errors import Cancelled, NeedsReplay, ProtocolError, caller
+from ._source import MissingSource, source_of, with_nested
 
 
 def _sequence(items: Any, is_new: bool) -> Any:
@@ -73,65 +72,17 @@ _HELPERS: dict[str, Any] = {
 }
 
 
-def _nested_codes(code: types.CodeType) -> Iterator[types.CodeType]:
-    """Yields the code of all functions and classes within some code, outer ones first."""
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
-            yield constant
-            yield from _nested_codes(constant)
-
-
 def _definition(function: Any) -> ast.AsyncFunctionDef:
-    """Returns the syntax tree of a function, after checking that the file still has that code.
-
-    If the file had been edited since it was loaded, the verdict would be about other code.
-    """
+    """Returns the syntax tree of a function. Without one, only a replay can run the function."""
     code = function.__code__
-    file = code.co_filename
-
-    # A notebook compiles a cell in pieces, and pytest rewrites assertions, so there the bytecode
-    # differs although the source is the same.
-    is_rewritten = "ipykernel" in file or "@pytest_ar" in function.__globals__
-    is_comparable = os.path.isfile(file) and not is_rewritten
-
-    linecache.checkcache(file)
     try:
-        tree = ast.parse("".join(linecache.getlines(file, function.__globals__)))
-        is_current = True
-        if is_comparable:
-            recompiled = _nested_codes(compile(tree, file, "exec", dont_inherit=True))
-            is_current = any(_is_same(code, candidate) for candidate in recompiled)
-    except (SyntaxError, ValueError):
-        is_current = False
+        definition = source_of(code).definition(code)
+    except MissingSource as missing:
+        message = f"{code.co_name} waits, so its source is needed, and that is missing: {missing}"
+        raise NeedsReplay(message, (code.co_filename, code.co_firstlineno)) from None
 
-    if is_current:
-        for node in ast.walk(tree):
-            if not isinstance(node, ast.AsyncFunctionDef):
-                continue
-            if node.name == code.co_name and first_line(node) == code.co_firstlineno:
-                return node
-
-    message = f"{code.co_name} waits, so its source is needed, and that is missing or has changed."
-    advice = "Keep it in a file or a notebook, and load that again."
-    raise NeedsReplay(f"{message} {advice}", (file, code.co_firstlineno))
-
-
-def first_line(definition: ast.FunctionDef | ast.AsyncFunctionDef) -> int:
-    """Returns the `co_firstlineno` of a function, which is the line of its first decorator."""
-    return min([definition.lineno, *(mark.lineno for mark in definition.decorator_list)])
-
-
-def _is_same(loaded: Any, recompiled: Any) -> bool:
-    """Returns true if two code objects, or two of their constants, mean the same."""
-    if not (isinstance(loaded, types.CodeType) and isinstance(recompiled, types.CodeType)):
-        return type(loaded) is type(recompiled) and loaded == recompiled
-
-    for field in ("co_name", "co_firstlineno", "co_code", "co_names", "co_varnames"):
-        if getattr(loaded, field) != getattr(recompiled, field):
-            return False
-    if len(loaded.co_consts) != len(recompiled.co_consts):
-        return False
-    return all(map(_is_same, loaded.co_consts, recompiled.co_consts))
+    assert isinstance(definition, ast.AsyncFunctionDef), "only an async def has such code"
+    return definition
 
 
 def _is_repeatable(awaited: Any) -> bool:
@@ -274,7 +225,7 @@ class Program:
             outer.body.insert(0, ast.copy_location(ast.Global([original.co_name]), head))
 
         tree = ast.fix_missing_locations(ast.Module([outer], []))
-        codes = _nested_codes(compile(tree, original.co_filename, "exec", dont_inherit=True))
+        codes = with_nested(compile(tree, original.co_filename, "exec", dont_inherit=True))
         return next(code for code in codes if f"{PREFIX}saved" in code.co_varnames)
 
     def _branches(self, node: Node, head: ast.AST) -> list[ast.stmt]:

@@ -9,35 +9,34 @@ exercised is a *point* with a number. A *step*, which is one execution of a hand
 - "premise": in a *predicate*, such as an invariant, the condition of an implication was true.
 - "sensitive": one change to a state could make this predicate fail.
 
-Coverage never decides which runs are searched. But this file knows which functions a class can
-reach, and sees their exceptions, so it also *refuses* some mistakes with a `ProtocolError`. Calls
-are followed by name, so "seems to call" may include functions that are never called.
+Coverage never decides which runs are searched. But this file knows which functions a class
+seems to call (`_calls.py`), and sees their exceptions, so it also *refuses* some mistakes with a
+`ProtocolError`.
 """
 
 from __future__ import annotations
 
 import ast
+import bisect
 import dis
 import inspect
-import linecache
 import os
 import sys
 import types
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
-from ._always_true import Conditions
-from ._continuations import Programs, first_line
+from ._always_true import Conditions, Lint
+from ._calls import Calls, names_in
+from ._continuations import Programs
 from ._errors import BUGS, NeedsReplay, Place, ProtocolError
-from ._inspection import Inspection, closure, instructions
+from ._inspection import Inspection, instructions
 from ._premises import Delegation, Reader, is_connective
 from ._roles import RoleClass, takes
+from ._source import with_nested
 from ._values import Process
 
 _HANDLERS = ("__init__", "start", "on_input", "on_message", "on_timer", "send", "receive")
-
-#: The attributes by which decorators and descriptors lead to the functions that they call.
-_WRAPPED = ("__wrapped__", "__func__", "fget", "fset", "func", "dispatcher", "registry")
 
 #: The statements that are listed if they never run. A `raise` or a `pass` is not meant to matter.
 _EFFECTIVE = (
@@ -55,8 +54,6 @@ _EFFECTIVE = (
 
 #: What tells of the exceptions that were being handled.
 _OF_ACTIVE_EXCEPTION = ("__cause__", "__context__", "__traceback__", "exc_info", "format_exc")
-
-_Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
 #: A call, with the function that it is in.
 _Site = tuple[types.CodeType, ast.expr]
@@ -80,51 +77,88 @@ class Point(NamedTuple):
     predicate: str = ""
 
 
-class _Code(NamedTuple):
-    """The points that a code object covers, as bits."""
+class _Code:
+    """The points that a code object covers.
 
-    #: The object itself, so that its address stays taken.
-    code: types.CodeType
-    #: The points that a call covers, and those that the instruction at each offset covers.
-    on_entry: int
-    by_offset: dict[int, int]
-    #: Whether some statement begins within a line, as the last one of `if ready: go()` does.
-    needs_opcodes: bool
+    The bit of a late point is a large `int`, and most code of an application never runs in a check.
+    So the points are kept as numbers, and become bits when the code first runs.
+    """
+
+    def __init__(
+        self, code: types.CodeType, function: int | None = None, mentions: int = 0
+    ) -> None:
+        #: The object itself, so that its address stays taken.
+        self.code = code
+        #: The number of the point of its function, and the bits of what that function mentions.
+        self._function = function
+        self._mentions = mentions
+        #: The number of each point within the code, with the offsets of its instructions.
+        self._parts: list[tuple[int, list[int]]] = []
+        #: Whether some statement begins within a line, as the last one of `if ready: go()` does.
+        self.needs_opcodes = False
+        #: The result of `make_bits`, once that is known.
+        self.bits: tuple[int, dict[int, int]] | None = None
+
+    def add(self, point: int, offsets: list[int]) -> None:
+        """Lets the instructions at some offsets cover the point with this number."""
+        assert self.bits is None, "all points are added before any code is traced"
+        self._parts.append((point, offsets))
+
+    def make_bits(self) -> tuple[int, dict[int, int]]:
+        """Returns the points that a call covers, and those of the instruction at each offset."""
+        by_offset: dict[int, int] = {}
+        for point, offsets in self._parts:
+            bit = 1 << point
+            for offset in offsets:
+                by_offset[offset] = by_offset[offset] | bit if offset in by_offset else bit
+
+        on_entry = 0 if self._function is None else 1 << self._function
+        self.bits = (on_entry | self._mentions, by_offset)
+        return self.bits
 
 
-def _functions_of(root: Any) -> Iterator[types.FunctionType]:
-    """Yields a function and those that it wraps, or the functions of a property or a table."""
-    pending = [root]
-    # It keeps the objects, so that no address is used again.
-    seen = {}
-    while pending:
-        thing = pending.pop()
-        if id(thing) in seen or isinstance(thing, type | types.ModuleType | str | int | None):
-            continue
-        seen[id(thing)] = thing
+class _Positions:
+    """Finds the instructions of a part of the source. Each instruction has two bytes."""
 
-        if isinstance(thing, types.FunctionType):
-            yield thing
-            pending += closure(thing).values()
-        if isinstance(thing, Mapping):
-            pending += thing.values()
-        elif isinstance(thing, list | tuple):
-            pending += thing
-        elif callable(thing) or hasattr(type(thing), "__get__"):
-            pending += [getattr(thing, name, None) for name in _WRAPPED]
+    def __init__(self, code: types.CodeType) -> None:
+        self._bytecode = code.co_code
+        self._line_starts = dict(dis.findlinestarts(code))
 
+        # Python 3.10 knows only lines, and so do later versions with `-X no_debug_ranges`.
+        positions = list(code.co_positions()) if hasattr(code, "co_positions") else []
+        self._has_columns = any(column is not None for _, _, column, _ in positions)
 
-def _names(code: types.CodeType) -> set[str]:
-    """Returns the global names and the attributes in a function and in those nested in it."""
-    return {name for nested in _with_nested(code) for name in nested.co_names}
+        #: The line, the column and the offset of each instruction, in this order.
+        self._instructions: list[tuple[int, int, int]] = []
+        if self._has_columns:
+            for index, (line, _, column, _) in enumerate(positions):
+                self._instructions.append((line or 0, column or 0, 2 * index))
+        else:
+            for start, end, line in code.co_lines():
+                self._instructions += [(line or 0, 0, offset) for offset in range(start, end, 2)]
+        self._instructions.sort()
 
+    def offsets(self, node: Any) -> list[int]:
+        """Returns the offsets of the instructions of a statement or an expression, in order."""
+        start = (node.lineno, node.col_offset if self._has_columns else 0)
+        end = (node.end_lineno, node.end_col_offset if self._has_columns else 1)
+        first = bisect.bisect_left(self._instructions, start)
+        last = bisect.bisect_left(self._instructions, end)
+        return sorted(offset for _, _, offset in self._instructions[first:last])
 
-def _defining_class(cls: type, function: Any) -> type | None:
-    """Returns the class, or the first of its bases, that has a function as a method."""
-    for base in cls.__mro__:
-        if any(member is function for member in vars(base).values()):
-            return base
-    return None
+    def loads(self, conclusion: ast.AST) -> list[int]:
+        """Returns the offsets at which a conclusion reads something.
+
+        Other instructions do not show that it has run: Python gives its position to some jumps too.
+        """
+        parts = conclusion.body if isinstance(conclusion, ast.Module) else [conclusion]
+        offsets = (offset for part in parts for offset in self.offsets(part))
+        return [offset for offset in offsets if "LOAD" in dis.opname[self._bytecode[offset]]]
+
+    def begins_line(self, offset: int) -> bool:
+        """Returns true if Python reports a new line when it comes to an instruction."""
+        follows_entry = dis.opname[self._bytecode[max(offset - 2, 0)]] == "RESUME"
+        return follows_entry or offset in self._line_starts
 
 
 def _is_remark(statement: ast.stmt) -> bool:
@@ -145,51 +179,13 @@ def _statements(nodes: Iterable[ast.AST]) -> Iterator[ast.stmt]:
             yield from _statements(ast.iter_child_nodes(node))
 
 
-def _offsets(code: types.CodeType, statement: Any) -> list[int]:
-    """Returns the offsets of the instructions of a statement. Each instruction has two bytes."""
-    # Python 3.10 knows only lines, and so do later versions with `-X no_debug_ranges`.
-    positions = list(code.co_positions()) if hasattr(code, "co_positions") else []
-    has_columns = any(column is not None for _, _, column, _ in positions)
-
-    offsets = []
-    if has_columns:
-        start = (statement.lineno, statement.col_offset)
-        end = (statement.end_lineno, statement.end_col_offset)
-        for index, (line, _, column, _) in enumerate(positions):
-            if start <= (line or 0, column or 0) < end:
-                offsets.append(2 * index)
-    else:
-        for first_offset, end_offset, line in code.co_lines():
-            if statement.lineno <= (line or 0) <= statement.end_lineno:
-                offsets += range(first_offset, end_offset, 2)
-    return offsets
-
-
-def _loads(code: types.CodeType, conclusion: ast.AST) -> list[int]:
-    """Returns the offsets at which a conclusion reads something.
-
-    Other instructions do not show that it has run: Python gives its position to some jumps too.
-    """
-    parts = conclusion.body if isinstance(conclusion, ast.Module) else [conclusion]
-    offsets = {offset for part in parts for offset in _offsets(code, part)}
-    loads = (
-        operation.offset for operation in dis.get_instructions(code) if "LOAD" in operation.opname
-    )
-    return [offset for offset in loads if offset in offsets]
-
-
-def _with_nested(code: types.CodeType) -> list[types.CodeType]:
-    """Returns some code and that of all functions within it, breadth first."""
-    codes = [code]
-    for outer in codes:
-        codes += [constant for constant in outer.co_consts if isinstance(constant, types.CodeType)]
-    return codes
-
-
-def _begins_line(code: types.CodeType, offset: int) -> bool:
-    """Returns true if Python reports a new line when it comes to an instruction."""
-    follows_entry = dis.opname[code.co_code[max(offset - 2, 0)]] == "RESUME"
-    return follows_entry or offset in dict(dis.findlinestarts(code))
+def _can_fail(function: types.FunctionType) -> bool:
+    """Returns true if a function has an assertion or a `raise`."""
+    code = function.__code__
+    if any(instruction.opname == "RAISE_VARARGS" for instruction, _ in instructions(code)):
+        return True
+    # A library may assert for it, as in `numpy.testing.assert_equal`.
+    return any("assert" in name for name in names_in(code))
 
 
 def _has_file(code: types.CodeType) -> bool:
@@ -216,14 +212,21 @@ class Coverage:
         self._programs = programs
         #: The code that is traced, by its address.
         self._codes: dict[int, _Code] = {}
-        #: The caches of `makes_calls`, and of `_definition` by file and first line.
+        #: The cache of `makes_calls`.
         self._callers: dict[RoleClass, bool] = {}
-        self._definitions: dict[str, dict[int, _Definition]] = {}
+        self._definition = inspection.sources.definition
+
+        #: Each of these tells something of a function together with all that it seems to call.
+        self._calls = Calls(self._classes, inspection)
+        self._is_own = self._calls.summary(lambda _: True)
+        self._can_fail = self._calls.summary(_can_fail)
+        self._can_catch = self._calls.summary(self._has_try)
+        self._mentioned_by = self._calls.summary(self._mentions_in)
 
         # `declaration.rs` sets the points of changes itself, and expects them to come first.
         fields = sorted({*inspection.assigned, *durable})
         self._changes = {name: self._add(Point("change", name)) for name in fields}
-        self._mentions = {}
+        self._mentions: dict[str, int] = {}
         for name in (*fields, "output"):
             self._mentions[name] = self._add(Point("mention", name))
         #: The points that tell which attributes a handler may set.
@@ -231,15 +234,18 @@ class Coverage:
 
         starts = [getattr(cls, "start", None) for cls in self._classes]
         #: Whether a boot reads durable attributes, and so may find that something has gone wrong.
-        self.recovers = not self._names_from(starts).isdisjoint(durable)
+        self.recovers = any(
+            self._mentioned_by(start) & self._mentions[name] for start in starts for name in durable
+        )
 
         #: The points of the actions. An action counts as run only if it has an effect.
         self.actions = 0
         actions = [getattr(role.cls, name) for role in roles for name, _ in role.actions]
         handlers = [getattr(cls, name, None) for cls in self._classes for name in _HANDLERS]
         self._handlers = self._reachable([*handlers, *actions])
+        addresses = set(map(id, actions))
         for function in self._handlers:
-            self._add_function(function, is_action=function in actions)
+            self._add_function(function, is_action=id(function) in addresses)
         #: The points of all that handlers may run. They do not count if a predicate runs them.
         self.of_handlers = (1 << len(self.points)) - 1
 
@@ -251,17 +257,21 @@ class Coverage:
 
     def _add(self, point: Point) -> int:
         """Adds a point, and returns its bit."""
-        bit = 1 << len(self.points)
+        return 1 << self._add_number(point)
+
+    def _add_number(self, point: Point) -> int:
+        """Adds a point, and returns its number."""
         self.points.append(point)
-        return bit
+        return len(self.points) - 1
 
     def change_of(self, attribute: str) -> int:
         """Returns the point which says that an attribute has changed, or 0 if it has none."""
         return self._changes.get(attribute, 0)
 
-    def _names_from(self, roots: list[Any]) -> set[str]:
-        """Returns the names in some functions, and in those that they seem to call."""
-        return {name for function in self._reachable(roots) for name in _names(function.__code__)}
+    def _mentions_in(self, function: types.FunctionType) -> int:
+        """Returns the points of the attributes that a function names."""
+        names = names_in(function.__code__)
+        return sum(self._mentions[name] for name in names if name in self._mentions)
 
     def makes_calls(self, role: RoleClass) -> bool:
         """Returns true if a class has an `async def` that may call a method of a service."""
@@ -274,107 +284,35 @@ class Coverage:
 
     def may_fail(self, function: Any) -> bool:
         """Returns true if a function, or one that it calls, has an assertion or a `raise`."""
-        reached = self._reachable([function])
-        if not reached:
-            # Its code is not the user's, so nothing is known about it.
-            return True
-
-        for helper in reached:
-            code = helper.__code__
-            if any(instruction.opname == "RAISE_VARARGS" for instruction, _ in instructions(code)):
-                return True
-            # A library may assert for it, as in `numpy.testing.assert_equal`.
-            if any("assert" in name for name in _names(code)):
-                return True
-        return False
+        # If its code is not the user's, nothing is known about it.
+        return bool(self._can_fail(function) or not self._is_own(function))
 
     def may_catch(self, function: Any) -> bool:
         """Returns true if a function, or one that it calls, may catch an exception."""
-        for helper in self._reachable([function]):
-            definition = self._definition(helper.__code__)
-            if definition is None:
-                return True
-            for node in ast.walk(definition):
-                if isinstance(node, ast.ExceptHandler | ast.With | ast.Try):
-                    return True
-        return False
+        return bool(self._can_catch(function))
+
+    def _has_try(self, function: types.FunctionType) -> bool:
+        definition = self._definition(function.__code__)
+        if definition is None:
+            return True
+        catching = ast.ExceptHandler | ast.With | ast.Try
+        return any(isinstance(node, catching) for node in ast.walk(definition))
 
     def refuse_always_true(self, predicates: list[Any], in_handlers: bool) -> None:
         """Refuses a condition of a predicate, or an assertion of a handler, that cannot fail."""
-        context = (self._definition, self._classes, self._inspection)
+        lint = Lint(self._classes, self._inspection)
         for function in self._reachable(predicates):
-            Conditions(function, *context).refuse_anywhere()
+            Conditions(function, lint).refuse_anywhere()
         if in_handlers:
             for function in self._handlers:
-                Conditions(function, *context).refuse_in_assertions()
+                Conditions(function, lint).refuse_in_assertions()
 
     def _reachable(self, roots: list[Any]) -> list[types.FunctionType]:
-        """Returns the user's functions that `roots` seem to call, in the order of the source."""
-        # A method is looked for in the classes of the processes, and in the user's other classes.
-        # The `sequential` specification is left out, because no handler calls it.
-        bases = {base for cls in self._classes for base in cls.__mro__}
-        sequential = getattr(self._classes[0], "sequential", None)
-        owners = list(self._classes)
-        for cls in self._inspection.classes:
-            if cls not in bases and cls is not sequential:
-                owners.append(cls)
-
-        found: dict[types.CodeType, types.FunctionType] = {}
-        pending = list(roots)
-        while pending:
-            for function in _functions_of(pending.pop()):
-                code = function.__code__
-                if code not in found and self._inspection.is_own(code.co_filename):
-                    found[code] = function
-                    pending += self._named_by(function, owners)
-
-        codes = sorted(found, key=lambda code: (code.co_filename, code.co_firstlineno))
-        return [found[code] for code in codes]
-
-    def _named_by(self, function: types.FunctionType, owners: list[type]) -> list[Any]:
-        """Returns all that a function's names may mean: as globals, in modules, or in `owners`."""
-        names = _names(function.__code__)
-        global_values = [function.__globals__.get(name) for name in names]
-
-        things = list(global_values)
-        for value in global_values:
-            if isinstance(value, types.ModuleType):
-                things += [vars(value).get(name) for name in names]
-        for cls in owners:
-            things += [inspect.getattr_static(cls, name, None) for name in names]
-        return things + self._overridden(function, names)
-
-    def _overridden(self, function: types.FunctionType, names: set[str]) -> list[Any]:
-        """Returns the methods of base classes that a method calls: `Base.m()` or `super().m()`."""
-        methods = []
-        for cls in self._classes:
-            for base in cls.__mro__:
-                if base.__name__ in names:
-                    methods += [vars(base).get(name) for name in names]
-
-            owner = _defining_class(cls, function)
-            if owner and "super" in names:
-                methods.append(getattr(super(owner, cls), function.__name__, None))
-        return methods
-
-    def _definition(self, code: types.CodeType) -> _Definition | None:
-        """Returns the syntax tree of a function, if its source can be found."""
-        file = code.co_filename
-        if file not in self._definitions:
-            linecache.checkcache(file)
-            try:
-                nodes = list(ast.walk(ast.parse("".join(linecache.getlines(file)))))
-            except (SyntaxError, ValueError):
-                nodes = []
-            self._definitions[file] = {
-                first_line(node): node for node in nodes if isinstance(node, _Definition)
-            }
-
-        # A lambda or a comprehension may begin on the first line of another function.
-        definition = self._definitions[file].get(code.co_firstlineno)
-        if definition and definition.name == code.co_name:
-            return definition
-        return None
+        """Returns the user's functions that `roots` seem to call, and requires their source."""
+        functions = self._calls.reachable(roots)
+        for function in functions:
+            self._inspection.sources.require(function)
+        return functions
 
     def _file(self, code: types.CodeType) -> str:
         """Returns the name of the file of some code, or in a notebook that of its function."""
@@ -389,16 +327,14 @@ class Coverage:
 
     def _add_function(self, function: types.FunctionType, is_action: bool) -> None:
         """Adds the points of a function that handlers may run, and of its statements."""
-        number = len(self.points)
         phrase = f"{function.__name__} ({self._location(function)})"
+        number = self._add_number(
+            Point("function", f"the action {phrase}" if is_action else phrase)
+        )
         if is_action:
-            on_entry = self._add(Point("function", f"the action {phrase}"))
-            self.actions |= on_entry
-        else:
-            on_entry = self._add(Point("function", phrase))
-        for name in self._names_from([function]):
-            on_entry |= self._mentions.get(name, 0)
-        self._codes[id(function.__code__)] = _Code(function.__code__, on_entry, {}, False)
+            self.actions |= 1 << number
+        mentions = self._mentioned_by(function)
+        self._codes[id(function.__code__)] = _Code(function.__code__, number, mentions)
 
         if self._inspection.coroutines:
             self._refuse_unawaited(function)
@@ -408,12 +344,12 @@ class Coverage:
         # An `async def` runs as its compiled program, which has the positions of the source.
         program = self._programs.of_function(function)
         outermost = program.code if program else function.__code__
-        for code in _with_nested(outermost):
+        for code in with_nested(outermost):
             definition = self._definition(code)
             if definition:
-                self._add_code(code, on_entry, _statements(definition.body), number)
+                self._add_code(code, _statements(definition.body), number, mentions)
             elif code is outermost:
-                self._add_code(code, on_entry, (), number)
+                self._add_code(code, (), number, mentions)
 
     def _refuse_unawaited(self, function: types.FunctionType) -> None:
         """Refuses a call of an `async def` whose result is dropped, since it would do nothing."""
@@ -428,6 +364,7 @@ class Coverage:
         for operand in awaited:
             if isinstance(operand, ast.IfExp):
                 awaited += [operand.body, operand.orelse]
+        operands = set(awaited)
 
         for parent in ast.walk(definition):
             if isinstance(parent, takers):
@@ -437,7 +374,7 @@ class Coverage:
             if not is_dropped and function not in self._inspection.compiled_functions:
                 continue
             for node in ast.iter_child_nodes(parent):
-                if node in awaited:
+                if node in operands:
                     continue
                 match node:
                     case ast.Call(ast.Name(name)):
@@ -445,7 +382,7 @@ class Coverage:
                     case ast.Call(
                         ast.Attribute(ast.Name("self") | ast.Call(ast.Name("super")), name)
                     ):
-                        owners = [cls for cls in self._classes if _defining_class(cls, function)]
+                        owners = self._calls.classes_with(function)
                         targets = [getattr(cls, name, None) for cls in owners]
                     case _:
                         continue
@@ -478,31 +415,33 @@ class Coverage:
             raise NeedsReplay(f"{message} {advice}", (function.__code__.co_filename, node.lineno))
 
     def _add_code(
-        self, code: types.CodeType, entry: int, statements: Iterable[ast.stmt], function: int | None
+        self,
+        code: types.CodeType,
+        statements: Iterable[ast.stmt],
+        function: int | None = None,
+        mentions: int = 0,
     ) -> None:
         """Lets `trace` follow some code, with a new point for each of these statements.
 
-        `entry` has the points that a call of it covers. `function` is the number of its point.
+        A call of it covers the point with the number `function`, and the bits of `mentions`.
         """
+        traced = self._codes[id(code)] = _Code(code, function, mentions)
         is_program = "_quorate_saved" in code.co_varnames
-        by_offset: dict[int, int] = {}
-        needs_opcodes = False
+        positions = _Positions(code)
+        file = self._file(code)
         for statement in statements:
             # The compiler drops some statements, such as a `continue` at the end of its loop.
-            offsets = _offsets(code, statement)
+            offsets = positions.offsets(statement)
             if not offsets:
                 continue
-
-            bit = self._add(Point("statement", self._file(code), statement.lineno, function))
-            for offset in offsets:
-                by_offset[offset] = by_offset.get(offset, 0) | bit
+            point = Point("statement", file, statement.lineno, function)
+            traced.add(self._add_number(point), offsets)
 
             # Tracing every instruction is slow, so it is done only where lines do not suffice.
-            if hasattr(code, "co_positions") and (is_program or not _begins_line(code, offsets[0])):
-                needs_opcodes = True
+            if is_program or not positions.begins_line(offsets[0]):
+                traced.needs_opcodes = hasattr(code, "co_positions")
 
-        self._codes[id(code)] = _Code(code, entry, by_offset, needs_opcodes)
-        if needs_opcodes:
+        if traced.needs_opcodes:
             _ask_for_opcodes()
 
     def add_predicate(self, predicate: Any) -> bool:
@@ -512,13 +451,14 @@ class Coverage:
         if definition is None:
             return False
 
+        outermost = set(definition.body)
         guarded = [
             statement
             for statement in _statements(definition.body)
-            if isinstance(statement, ast.Assert) and statement not in definition.body
+            if isinstance(statement, ast.Assert) and statement not in outermost
         ]
         if guarded and id(function.__code__) not in self._codes:
-            self._add_code(function.__code__, 0, guarded, None)
+            self._add_code(function.__code__, guarded)
         return bool(guarded)
 
     def add_premises(self, name: str, predicate: Any) -> int:
@@ -526,6 +466,7 @@ class Coverage:
         points = 0
         # Each function comes with the result that it must have, and perhaps with its one call.
         queue: list[tuple[Any, bool, _Site | None]] = [(inspect.unwrap(predicate), True, None)]
+        seen = set(queue)
         for function, wanted, site in queue:
             if not inspect.isfunction(function):
                 continue
@@ -536,15 +477,18 @@ class Coverage:
             if definition is None:
                 continue
 
+            # A conclusion may be within a comprehension, which has code of its own.
+            codes = [(nested, _Positions(nested)) for nested in with_nested(code)]
             for found in Reader(definition, wanted).read():
                 if isinstance(found, Delegation):
                     delegate = self._delegate(function, found)
-                    if delegate and delegate not in queue:
+                    if delegate and delegate not in seen:
+                        seen.add(delegate)
                         queue.append(delegate)
                     continue
 
                 point = Point("premise", found.text, predicate=name)
-                bit = self._add_conclusion(code, found.conclusion, point)
+                bit = self._add_conclusion(codes, found.conclusion, point)
                 points |= bit
                 if site:
                     self._tie_to_call(bit, *site)
@@ -571,33 +515,39 @@ class Coverage:
     def _tie_to_call(self, bit: int, caller: types.CodeType, call: ast.expr) -> None:
         """Lets a point of a helper count only if this call has run it."""
         self._of_calls |= bit
-        for code in _with_nested(caller):
-            for offset in _offsets(code, call):
+        for code in with_nested(caller):
+            for offset in _Positions(code).offsets(call):
                 key = (id(code), offset)
                 self._by_call[key] = self._by_call.get(key, 0) | bit
 
-    def _add_conclusion(self, outer: types.CodeType, conclusion: ast.AST, point: Point) -> int:
+    def _add_conclusion(
+        self, codes: list[tuple[types.CodeType, _Positions]], conclusion: ast.AST, point: Point
+    ) -> int:
         """Adds a point that is covered if a part of a function runs. Returns its bit, or 0."""
-        # The conclusion may be within a comprehension, which has code of its own.
-        loads = [(code, _loads(code, conclusion)) for code in _with_nested(outer)]
+        loads = [(code, positions.loads(conclusion)) for code, positions in codes]
         if not any(offsets for _, offsets in loads):
             return 0
 
-        bit = self._add(point)
-        self.premises |= bit
+        number = self._add_number(point)
+        self.premises |= 1 << number
         for code, offsets in loads:
             if not offsets:
                 continue
-            if id(code) not in self._codes:
-                self._add_code(code, 0, (), None)
-
-            traced = self._codes[id(code)]
-            for offset in offsets:
-                traced.by_offset[offset] = traced.by_offset.get(offset, 0) | bit
+            traced = self._codes.setdefault(id(code), _Code(code))
+            traced.add(number, offsets)
             # A conclusion usually begins within a line.
-            self._codes[id(code)] = traced._replace(needs_opcodes=hasattr(code, "co_positions"))
+            traced.needs_opcodes = hasattr(code, "co_positions")
         _ask_for_opcodes()
-        return bit
+        return 1 << number
+
+    def withhold_proofs(self, names: list[str]) -> None:
+        """If any source is missing, gives each of some predicates a premise that no run covers.
+
+        Otherwise the verdict with a counterexample to one of them would list the others as proved.
+        """
+        if self._inspection.sources.has_gap():
+            for name in names:
+                self._add_number(Point("premise", "some source code is missing", predicate=name))
 
     def add_sensitivity(self, name: str) -> int:
         """Returns the point which says that a single change would violate a predicate."""
@@ -614,32 +564,32 @@ class Coverage:
             code = method.__code__
             # A design need not call every method of a service that the package ships.
             is_shipped = method.__module__ == f"{__package__}.services"
-            if id(code) in used or is_shipped or not self._inspection.is_own(code.co_filename):
+            if id(code) in used or is_shipped or not self._inspection.is_own_function(method):
                 continue
 
             # Only a `Protocol` has actions, and only it has timers.
             may_be_action = takes(method, 1) and hasattr(self._classes[0], "set_timer")
             hint = "; should it be a @q.action?" if may_be_action else ""
             text = f"{method.__name__} ({self._location(method)}, which nothing calls{hint})"
-            self._codes[id(code)] = _Code(code, self._add(Point("function", text)), {}, False)
+            self._codes[id(code)] = _Code(code, self._add_number(Point("function", text)))
 
     def _methods(self) -> list[types.FunctionType]:
         """Returns the plain methods of all classes, each once, without the special ones."""
-        methods = []
+        methods: list[types.FunctionType] = []
         for cls in self._classes:
             for name in dir(cls):
                 if name.startswith("__"):
                     continue
                 member = inspect.getattr_static(cls, name)
-                if inspect.isfunction(member) and member not in methods:
+                if inspect.isfunction(member):
                     methods.append(member)
-        return methods
+        return list(dict.fromkeys(methods))
 
     def watch_exceptions(self, predicates: list[Any]) -> None:
         """Lets `trace` see the exceptions of those parts of predicates that have no points."""
         for function in self._reachable(predicates):
-            for code in _with_nested(function.__code__):
-                self._codes.setdefault(id(code), _Code(code, 0, {}, False))
+            for code in with_nested(function.__code__):
+                self._codes.setdefault(id(code), _Code(code))
 
     def _note_mistake(
         self, mistakes: Mistakes, frame: types.FrameType, error: BaseException
@@ -692,8 +642,9 @@ class Coverage:
             code = codes.get(id(frame.f_code))
             if code is None:
                 return None
-            covered |= code.on_entry
-            points_at = code.by_offset.get
+            on_entry, by_offset = code.bits or code.make_bits()
+            covered |= on_entry
+            points_at = by_offset.get
 
             # All points count, except the premises that belong to other calls of this function.
             counted = -1

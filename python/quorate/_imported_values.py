@@ -10,12 +10,14 @@ from a draw is refused. If an import can merely reach a draw, the verdict states
 from __future__ import annotations
 
 import ast
+import collections
+import contextlib
 import dataclasses
 import datetime
 import functools
 import gc
+import importlib.machinery
 import importlib.util
-import linecache
 import os
 import random
 import sys
@@ -24,6 +26,17 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from ._errors import TEST_TOOLS, Place, ProtocolError
+from ._graphs import Summaries
+from ._source import (
+    Definition,
+    MissingSource,
+    Source,
+    Sources,
+    cells_of,
+    source_of,
+    source_of_file,
+    with_nested,
+)
 
 _CLOCKS = ("time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "perf_counter_ns")
 _IDS = ("uuid1", "uuid4", "uuid6", "uuid7")
@@ -31,9 +44,11 @@ _IDS = ("uuid1", "uuid4", "uuid6", "uuid7")
 #: The modules that draw only by the functions that this one knows.
 _KNOWN_MODULES = frozenset([*sys.stdlib_module_names, __package__, *TEST_TOOLS, "None"])
 
+_CALLABLES = (type, types.FunctionType, types.BuiltinFunctionType)
 _WRAPPERS = (types.MethodType, staticmethod, classmethod, functools._lru_cache_wrapper)
 
-_Function = ast.FunctionDef | ast.AsyncFunctionDef
+#: The globals of a module or of a notebook.
+_Variables = dict[str, Any]
 
 #: Tells by the name of a module whether it is the user's.
 _IsOwn = Callable[[str], bool]
@@ -62,27 +77,160 @@ class Drawn(NamedTuple):
         )
 
 
-def drawn_at_import(module: types.ModuleType, is_own: _IsOwn) -> dict[str, Drawn]:
-    """Returns the globals, class attributes and default arguments that a module draws.
+class Imports:
+    """What the imports of the user's code have drawn. A notebook counts as a module."""
 
-    The key of a class attribute is its qualified name, such as "Config.port".
-    """
-    scope = _Scope(vars(module), is_own, callers=())
-    scope.run(_statements(str(module.__file__)))
-    return scope.drawn
+    def __init__(
+        self,
+        classes: list[type],
+        functions: list[types.FunctionType],
+        is_own: _IsOwn,
+        sources: Sources,
+    ) -> None:
+        self._classes = classes
+        self._is_own = is_own
+        self._sources = sources
+        #: The draw that each helper returns, if it returns one.
+        self._results: dict[types.FunctionType, Drawn | None] = {}
+
+        # A module need not be in `sys.modules`, so the functions are asked for their globals.
+        roots = [function.__globals__ for function in functions]
+        roots += self._modules(cls.__module__ for cls in classes)
+        roots.sort(key=lambda variables: str(variables.get("__name__")))
+
+        #: The modules of the code, and all of the user's modules that those import, by address.
+        self._used: dict[int, _Variables] = {}
+        for variables in roots:
+            if id(variables) in self._used or not is_own(str(variables.get("__name__"))):
+                continue
+            self._used[id(variables)] = variables
+            for node in _nodes_at_import(variables):
+                roots += self._modules(_imported(node, variables))
+
+    def _modules(self, names: Iterable[str]) -> list[_Variables]:
+        """Returns the globals of those modules that are loaded, and are the user's."""
+        modules = (sys.modules.get(name) for name in names if self._is_own(name))
+        return [vars(module) for module in modules if isinstance(module, types.ModuleType)]
+
+    def drawn_among(self, named: list[tuple[str, Any]]) -> list[Drawn]:
+        """Returns the draws of the globals, class attributes and functions that code has named."""
+        reached = {(name, id(value)) for name, value in named}
+        classes = collections.defaultdict(list)
+        for cls in self._classes:
+            classes[cls.__module__].append(cls)
+
+        # A variable may have come into the module of its reader by `from ... import`, or by a call.
+        modules = {id(variables): variables for variables in self._modules(list(sys.modules))}
+        drawn = []
+        for variables in (modules | self._used).values():
+            namespaces: list[tuple[str, Any]] = [("", variables)]
+            for cls in classes[str(variables.get("__name__"))]:
+                namespaces.append((f"{cls.__qualname__}.", vars(cls)))
+
+            names = set()
+            for prefix, namespace in namespaces:
+                for name, value in list(namespace.items()):
+                    if (name, id(value)) in reached:
+                        names.add(prefix + name)
+            if not names:
+                continue
+
+            # Any other module, such as the script that asks for the check, has only imported them.
+            file = _file_of(variables)
+            if file and id(variables) in self._used:
+                self._sources.of_file(file)
+            drawn += [draw for name, draw in self._draws(variables).items() if name in names]
+        return drawn
+
+    def _draws(self, variables: _Variables) -> dict[str, Drawn]:
+        """Returns the globals, class attributes and default arguments that a module draws.
+
+        The key of a class attribute is its qualified name, such as "Config.port".
+        """
+        scope = _Scope(variables, self)
+        for source in _sources_of(variables) or ():
+            scope.run_part(source)
+        return scope.drawn
+
+    def result_of(self, function: Any) -> Drawn | None:
+        """Returns a draw that a function of the user returns."""
+        function = _unwrapped(function)
+        if type(function) is not types.FunctionType or not self._is_own(str(function.__module__)):
+            return None
+
+        if function not in self._results:
+            # A helper that calls itself is not followed again.
+            self._results[function] = None
+            # If a helper without source can draw, `files_that_may_draw` sees that in its bytecode.
+            with contextlib.suppress(MissingSource):
+                definition = source_of(function.__code__).definition(function.__code__)
+                scope = _Scope(function.__globals__, self)
+                scope.run(definition.body if isinstance(definition, ast.FunctionDef) else [])
+                self._results[function] = scope.result
+        return self._results[function]
+
+    def files_that_may_draw(self) -> list[str]:
+        """Returns those of the modules whose import can reach a clock, chance or a package."""
+        draws = _Draws(self._is_own)
+        found = []
+        for variables in self._used.values():
+            called = []
+            for node in _nodes_at_import(variables):
+                if isinstance(node, ast.Call):
+                    # Of `settings.load()`, only the object may be known.
+                    owner = getattr(node.func, "value", node.func)
+                    called.append(_value_of(node.func, variables))
+                    if called[-1] is None:
+                        called.append(_value_of(owner, variables))
+
+            # An import that cannot be read may have done anything.
+            if _sources_of(variables) is None or any(map(draws.can_be_reached_from, called)):
+                found.append(os.path.basename(variables.get("__file__") or "the notebook"))
+        return found
+
+
+def _file_of(variables: _Variables) -> str | None:
+    """Returns the file that Python has run with some globals, unless it is an extension in C."""
+    file = variables.get("__file__")
+    extensions = tuple(importlib.machinery.EXTENSION_SUFFIXES)
+    return file if isinstance(file, str) and not file.endswith(extensions) else None
+
+
+def _sources_of(variables: _Variables) -> list[Source] | None:
+    """Returns the file of a module or the cells of a notebook, or `None` if a file is missing."""
+    file = variables.get("__file__")
+    if not isinstance(file, str):
+        return cells_of(variables)
+    try:
+        return [source_of_file(file)]
+    except MissingSource:
+        return None
+
+
+def _nodes_at_import(variables: _Variables) -> Iterator[ast.AST]:
+    """Yields all that may have run in the import of a module, as far as its source is known."""
+    for source in _sources_of(variables) or ():
+        yield from _evaluated(source.tree, variables)
 
 
 class _Scope:
     """Follows drawn values through the assignments of a module, or of a helper that it calls."""
 
-    def __init__(self, variables: dict[str, Any], is_own: _IsOwn, callers: tuple[Any, ...]) -> None:
+    def __init__(self, variables: _Variables, imports: Imports) -> None:
         self._variables = variables
-        self._is_own = is_own
-        #: The helpers that are being followed. One that calls itself is not followed again.
-        self._callers = callers
+        self._imports = imports
+        self._file = ""
+        #: The draws of earlier cells. A later cell replaces one if it assigns that variable.
+        self._earlier: set[str] = set()
         self.drawn: dict[str, Drawn] = {}
         #: A draw that the helper returns.
         self.result: Drawn | None = None
+
+    def run_part(self, source: Source) -> None:
+        """Notes what a file assigns, or the next cell of a notebook."""
+        self._file = source.file
+        self._earlier = set(self.drawn)
+        self.run(source.tree.body)
 
     def run(self, nodes: Iterable[ast.AST], prefix: str = "") -> None:
         """Notes what some statements assign. In a class, `prefix` is its name and a dot."""
@@ -90,7 +238,7 @@ class _Scope:
             if isinstance(node, ast.Assign | ast.AnnAssign) and node.value:
                 for target in node.targets if isinstance(node, ast.Assign) else [node.target]:
                     self._assign(target, node.value, prefix)
-            elif isinstance(node, _Function):
+            elif isinstance(node, Definition):
                 for default in _defaults(node):
                     self._assign(ast.Name(node.name), default, prefix)
             elif isinstance(node, ast.ClassDef):
@@ -113,10 +261,13 @@ class _Scope:
             if drawn:
                 name = drawn.variable or target.id
                 self.drawn[prefix + target.id] = drawn._replace(variable=name)
+            elif prefix + target.id in self._earlier:
+                del self.drawn[prefix + target.id]
+            self._earlier.discard(prefix + target.id)
 
     def _draw_in(self, expression: ast.expr, prefix: str) -> Drawn | None:
         """Returns a draw that an expression uses. It has no name if no variable has kept it yet."""
-        file = str(self._variables.get("__file__"))
+        file = self._file
         for node in _evaluated(expression, self._variables):
             if isinstance(node, ast.Name | ast.Attribute):
                 name = ast.unparse(node)
@@ -133,102 +284,82 @@ class _Scope:
                 if is_generator or _is_clock(function) or _is_chance(function):
                     return Drawn("", (file, node.lineno), _is_clock(function), is_generator)
 
-                drawn = self._result_of(function)
+                drawn = self._imports.result_of(function)
                 if drawn and (node is expression or not drawn.is_generator):
                     return drawn._replace(variable="", place=(file, node.lineno))
         return None
 
-    def _result_of(self, function: Any) -> Drawn | None:
-        """Returns a draw that a function of the user returns."""
-        function = _unwrapped(function)
-        is_helper = type(function) is types.FunctionType and self._is_own(str(function.__module__))
-        if not is_helper or function in self._callers:
-            return None
 
-        code = function.__code__
-        scope = _Scope(function.__globals__, self._is_own, (*self._callers, function))
-        scope.run(_bodies(_source(code.co_filename)).get(code.co_firstlineno, []))
-        return scope.result
-
-
-def modules_that_may_draw(names: Iterable[str], is_own: _IsOwn) -> list[str]:
-    """Returns those of the user's modules whose import can reach a clock, chance or a package.
-
-    It examines the modules with some names, and all of the user's modules that those import.
-    """
-    found = []
-    pending = sorted(set(names))
-    for name in pending:
-        module = sys.modules.get(name)
-        if module is None or not getattr(module, "__file__", None) or not is_own(name):
-            continue
-
-        called = []
-        for statement in _statements(str(module.__file__)):
-            for node in _evaluated(statement, vars(module)):
-                if isinstance(node, ast.Call):
-                    # Of `settings.load()`, only the object may be known.
-                    owner = getattr(node.func, "value", node.func)
-                    called.append(_value_of(node.func, vars(module)))
-                    if called[-1] is None:
-                        called.append(_value_of(owner, vars(module)))
-                pending += [other for other in _imported(node, module) if other not in pending]
-        if _can_reach_draw(called, is_own):
-            found.append(os.path.basename(str(module.__file__)))
-    return found
-
-
-def _imported(node: ast.AST, module: types.ModuleType) -> list[str]:
+def _imported(node: ast.AST, variables: _Variables) -> list[str]:
     """Returns the names of the modules that a node may import."""
+    package = variables.get("__package__")
     if isinstance(node, ast.Import):
         return [alias.name for alias in node.names]
-    if isinstance(node, ast.ImportFrom) and (module.__package__ or not node.level):
+    if isinstance(node, ast.ImportFrom) and (package or not node.level):
         relative = "." * node.level + (node.module or "")
-        base = importlib.util.resolve_name(relative, module.__package__)
+        base = importlib.util.resolve_name(relative, package)
         return [base, *(f"{base}.{alias.name}" for alias in node.names)]
     return []
 
 
-def _can_reach_draw(things: list[Any], is_own: _IsOwn) -> bool:
-    """Returns true if some functions and classes lead to a clock, to chance or to a package."""
-    seen: set[int] = set()
-    for thing in things:
-        # `isinstance` would run code of the object, which may be a proxy.
-        cls = type(thing)
-        if id(thing) in seen:
-            continue
-        seen.add(id(thing))
+class _Draws:
+    """Tells which functions and classes lead to a clock, to chance or to a package."""
 
-        if cls is dataclasses.Field:
-            things.append(thing.default_factory)
-        elif cls is functools.partial:
-            things += [thing.func, *thing.args, *thing.keywords.values()]
-        elif cls is types.MethodType:
-            things += [thing.__func__, thing.__self__]
-        elif cls in _WRAPPERS:
-            things.append(_unwrapped(thing))
-        elif not issubclass(cls, type | types.FunctionType | types.BuiltinFunctionType):
-            things.append(thing.real if _is_stand_in(thing) else cls)
-        elif _is_clock(thing) or _is_chance(thing) or thing in (random.Random, random.SystemRandom):
+    def __init__(self, is_own: _IsOwn) -> None:
+        self._is_own = is_own
+        #: The objects by address. They are kept, so that no address is used again.
+        self._things: dict[int, Any] = {}
+        self._summaries = Summaries(self._successors, self._is_draw)
+
+    def can_be_reached_from(self, thing: Any) -> bool:
+        """Returns true if a call of something may draw."""
+        self._things[id(thing)] = thing
+        return bool(self._summaries.of(id(thing)))
+
+    def _is_draw(self, address: int) -> bool:
+        thing = self._things[address]
+        # `isinstance` would run code of the object, which may be a proxy.
+        if not issubclass(type(thing), _CALLABLES):
+            return False
+        if _is_clock(thing) or _is_chance(thing) or thing in (random.Random, random.SystemRandom):
             return True
-        elif str(thing.__module__).partition(".")[0] in _KNOWN_MODULES:
-            continue
-        elif not is_own(thing.__module__):
-            return True
-        elif issubclass(cls, type):
-            fields = getattr(thing, "__dataclass_fields__", {})
-            things += [*thing.__bases__, *vars(thing).values(), *fields.values()]
-        elif cls is types.FunctionType:
-            things += _named_by(thing)
-    return False
+        return not _is_known(thing) and not self._is_own(str(thing.__module__))
+
+    def _successors(self, address: int) -> list[int]:
+        parts = [] if self._is_draw(address) else _parts_of(self._things[address])
+        self._things.update((id(part), part) for part in parts)
+        return list(map(id, parts))
+
+
+def _is_known(thing: Any) -> bool:
+    return str(thing.__module__).partition(".")[0] in _KNOWN_MODULES
+
+
+def _parts_of(thing: Any) -> list[Any]:
+    """Returns all that a call of something may run, unless that is Python's own."""
+    cls = type(thing)
+    if cls is dataclasses.Field:
+        return [thing.default_factory]
+    if cls is functools.partial:
+        return [thing.func, *thing.args, *thing.keywords.values()]
+    if cls is types.MethodType:
+        return [thing.__func__, thing.__self__]
+    if cls in _WRAPPERS:
+        return [_unwrapped(thing)]
+    if not issubclass(cls, _CALLABLES):
+        return [thing.real if _is_stand_in(thing) else cls]
+
+    if _is_known(thing):
+        return []
+    if issubclass(cls, type):
+        fields = getattr(thing, "__dataclass_fields__", {})
+        return [*thing.__bases__, *vars(thing).values(), *fields.values()]
+    return _named_by(thing) if cls is types.FunctionType else []
 
 
 def _named_by(function: types.FunctionType) -> list[Any]:
     """Returns the outer variables of a function, and all that its names may mean."""
-    codes = [function.__code__]
-    for code in codes:
-        codes += [constant for constant in code.co_consts if type(constant) is types.CodeType]
-    names = {name for code in codes for name in code.co_names}
+    names = {name for code in with_nested(function.__code__) for name in code.co_names}
 
     # A function may import a module for itself.
     things = [function.__globals__.get(name, sys.modules.get(name)) for name in names]
@@ -251,54 +382,27 @@ def _unwrapped(function: Any) -> Any:
     return function
 
 
-def _source(file: str) -> str:
-    return "".join(linecache.getlines(file))
-
-
-def _statements(file: str) -> list[ast.stmt]:
-    return _parsed(_source(file)).body
-
-
-@functools.lru_cache(maxsize=64)
-def _parsed(source: str) -> ast.Module:
-    try:
-        return ast.parse(source)
-    except (SyntaxError, ValueError):
-        return ast.Module([], [])
-
-
-@functools.lru_cache(maxsize=64)
-def _bodies(source: str) -> dict[int, list[ast.stmt]]:
-    """Returns the body of each plain function by its first line, which may be a decorator's."""
-    bodies = {}
-    for node in ast.walk(_parsed(source)):
-        if isinstance(node, ast.FunctionDef):
-            first = node.decorator_list[0] if node.decorator_list else node
-            bodies[first.lineno] = node.body
-    return bodies
-
-
-def _defaults(function: _Function | ast.Lambda) -> list[ast.expr]:
+def _defaults(function: Definition | ast.Lambda) -> list[ast.expr]:
     return [default for default in (*function.args.defaults, *function.args.kw_defaults) if default]
 
 
-def _children(node: ast.AST, variables: dict[str, Any]) -> Iterable[ast.AST]:
+def _children(node: ast.AST, variables: _Variables) -> Iterable[ast.AST]:
     """Returns the parts of a node that may run with it, in a module with some globals."""
-    if isinstance(node, _Function | ast.Lambda):
+    if isinstance(node, Definition | ast.Lambda):
         return _defaults(node)
     if isinstance(node, ast.If) and ast.unparse(node.test) == "__name__ == '__main__'":
         return node.body if variables.get("__name__") == "__main__" else node.orelse
     return ast.iter_child_nodes(node)
 
 
-def _evaluated(node: ast.AST, variables: dict[str, Any]) -> Iterator[ast.AST]:
+def _evaluated(node: ast.AST, variables: _Variables) -> Iterator[ast.AST]:
     """Yields a node and all that may run with it."""
     yield node
     for child in _children(node, variables):
         yield from _evaluated(child, variables)
 
 
-def _value_of(node: ast.expr, variables: dict[str, Any]) -> Any:
+def _value_of(node: ast.expr, variables: _Variables) -> Any:
     """Returns the object that a name such as `uuid.uuid4` means, or `None`."""
     if isinstance(node, ast.Name):
         return variables.get(node.id)

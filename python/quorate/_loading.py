@@ -17,14 +17,15 @@ from pathlib import Path
 from ._api import Protocol, Rounds
 from ._errors import Error, FileError, ProtocolError, QuestionError
 from ._roles import Role, declared
+from ._source import MissingSource, read_for_execution
 
 
 def _execute(path: Path) -> types.ModuleType:
     """Runs a file as a module. Raises `FileError` or `ProtocolError` if that fails."""
     try:
-        source = path.read_bytes()
-    except OSError as error:
-        raise FileError(f"{path} cannot be read: {error.strerror}") from None
+        source = read_for_execution(str(path))
+    except MissingSource as missing:
+        raise FileError(str(missing)) from None
 
     # A file such as queue.py must not replace the module of that name.
     is_taken = path.stem in sys.modules or path.stem in sys.stdlib_module_names

@@ -19,11 +19,12 @@ import inspect
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
-from ._api import Durable, Protocol, Service, line_of_attribute
+from ._api import Durable, Protocol, Service, line_of_attribute, line_of_class
 from ._errors import ProtocolError
 from ._instants import Clocks
 from ._roles import HANDLERS, PREDICATE, Constant, Parameter, RoleClass, declared, written
-from ._syntax import Definition, Syntax, is_plain_function, last_name
+from ._source import Definition, Sources
+from ._syntax import Syntax, is_plain_function, last_name
 
 #: A `Declaration` of `_declaration.py`, which imports this module.
 Declaration = Any
@@ -80,9 +81,10 @@ def refuse_ignored_declarations(subject: Declaration) -> None:
     """Raises `ProtocolError` for the first declaration that would have no effect."""
     all_roles = (subject.members, *subject.roles)
     for role in all_roles:
+        settings = _shipped_settings(role.cls)
         for owner, name, value in _plain_attributes(role.cls):
             _check_place(subject, role, owner, name, value)
-            _check_spelling(subject, role, owner, name, value)
+            _check_spelling(subject, role, owner, name, value, settings)
 
     inspection = subject.inspection
     never_read = inspection.assigned - inspection.loaded
@@ -94,13 +96,15 @@ def refuse_ignored_declarations(subject: Declaration) -> None:
 
     # The remaining mistakes can be seen only in the source.
     bases = (base for cls in subject.classes for base in cls.__mro__)
-    syntax = Syntax([base for base in bases if inspection.is_own_class(base)], inspection.functions)
+    classes = [base for base in bases if inspection.is_own_class(base)]
+    syntax = Syntax(classes, inspection.functions, inspection.sources)
     for role in subject.roles:
         _check_hidden_constants(subject, role)
         _check_hidden_attributes(subject, role, syntax)
     for role in all_roles:
         for base in role.cls.__mro__:
             if base in syntax.classes:
+                _compare_mixin(base, *syntax.classes[base], inspection.sources)
                 _check_repetitions(role, *syntax.classes[base])
                 _check_annotations(role, *syntax.classes[base])
         _check_unknown_handlers(subject, role, syntax)
@@ -187,10 +191,9 @@ def _shipped_settings(cls: type) -> set[str]:
 
 
 def _check_spelling(
-    subject: Declaration, role: RoleClass, owner: type, name: str, value: Any
+    subject: Declaration, role: RoleClass, owner: type, name: str, value: Any, known: set[str]
 ) -> None:
-    """Refuses an attribute that no code mentions, and that looks like a declaration."""
-    known = _shipped_settings(role.cls)
+    """Refuses an attribute that no code mentions, and that looks like one of the `known` ones."""
     if name in known or name in _KEYWORDS or name in subject.inspection.attributes:
         return
     if not isinstance(value, str | int | float | list | tuple):
@@ -232,10 +235,11 @@ def _advice_for_role(role: RoleClass, name: str) -> str:
 
 def _check_hidden_constants(subject: Declaration, role: RoleClass) -> None:
     """Refuses a parameter or a role in whose place a role would read an attribute of its own."""
+    names_of_role = written(role.cls)
     for name, constant in declared(subject.cls, Constant).items():
         # A class that inherits the constant and replaces it does so on purpose.
         is_inherited = any(vars(base).get(name) is constant for base in role.cls.__mro__)
-        if is_inherited or name not in written(role.cls):
+        if is_inherited or name not in names_of_role:
             continue
         hiding = inspect.getattr_static(role.cls, name)
         if inspect.isroutine(hiding):
@@ -258,9 +262,10 @@ def _check_hidden_attributes(subject: Declaration, role: RoleClass, syntax: Synt
     all_bases = {base for cls in subject.classes for base in cls.__mro__}
     role_bases = all_bases - set(subject.cls.__mro__)
     role_names = {declared_role.name for declared_role in subject.roles}
+    names_of_role = written(role.cls)
 
     for owner, name, value in _plain_attributes(subject.cls):
-        is_in_both = name in written(role.cls) and owner not in role.cls.__mro__
+        is_in_both = name in names_of_role and owner not in role.cls.__mro__
         if not is_in_both or name in _DECLARED or isinstance(value, Constant | Durable):
             continue
         role_value = inspect.getattr_static(role.cls, name)
@@ -272,6 +277,19 @@ def _check_hidden_attributes(subject: Declaration, role: RoleClass, syntax: Synt
         if owner in syntax.classes and syntax.is_only_attribute_of(name, role_bases, role_names):
             why = f"has no effect, because {role.name} reads its own {name}"
             _refuse(owner, name, why, _advice_for_role(role, name))
+
+
+def _compare_mixin(cls: type, file: str, statement: ast.ClassDef, sources: Sources) -> None:
+    """Notes an edit that has given a base class a declaration which the loaded class lacks.
+
+    Python keeps no code of the body of a class that is no protocol, so only its names can tell.
+    """
+    if line_of_class(cls):
+        return
+    loaded = {*vars(cls), *getattr(cls, "__dataclass_fields__", ())}
+    for node in statement.body:
+        if not loaded.issuperset(_significant_names(node, set(HANDLERS))):
+            sources.note_edit(file, cls.__name__)
 
 
 def _check_repetitions(role: RoleClass, file: str, statement: ast.ClassDef) -> None:
@@ -348,7 +366,7 @@ def _is_meant_as_value(role: RoleClass, name: str, annotation: ast.expr) -> bool
 def _check_unknown_handlers(subject: Declaration, role: RoleClass, syntax: Syntax) -> None:
     """Refuses a method such as `on_restart`, which neither Quorate nor the user's code calls."""
     # With `getattr(self, "on_" + kind)`, any such method may be called.
-    if syntax.computes_names:
+    if syntax.computes_names or syntax.is_incomplete:
         return
 
     known = {*HANDLERS, *dict(role.actions), *syntax.mentioned, *subject.inspection.attributes}
@@ -379,6 +397,9 @@ def _advice_for_handler(name: str, in_rounds: bool) -> str:
 
 def _check_stray_functions(subject: Declaration, syntax: Syntax) -> None:
     """Refuses a predicate or a handler that its indentation has put outside of its class."""
+    if syntax.is_incomplete:
+        return
+
     known = {"self", "processes", "messages", "outputs", *subject.constants}
     used = {
         (function.__code__.co_filename, function.__name__)

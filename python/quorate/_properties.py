@@ -23,13 +23,13 @@ gets as an object, and not in a list. A *point* is a bit of code coverage (`_cov
 from __future__ import annotations
 
 import ast
+import collections
 import difflib
 import enum
 import functools
 import inspect
 import re
 import sys
-import textwrap
 import traceback
 import types
 from collections.abc import Callable
@@ -48,6 +48,7 @@ from ._inspection import returns_value
 from ._instants import Suspended, with_answers
 from ._replay import HISTORY, Hidden
 from ._roles import PREDICATE, SERVED, RoleClass
+from ._source import MissingSource, definition_of
 from ._values import Process
 from ._witnesses import count_witnesses
 
@@ -97,9 +98,9 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
     subject.coverage.refuse_always_true(predicates, in_handlers=not subject.is_graded)
 
     properties = [Property(subject, drivers, name, by_role) for name, by_role in methods.items()]
-    names = [stated.name for stated in properties]
+    counts = collections.Counter(stated.name for stated in properties)
     for stated in properties:
-        if names.count(stated.name) > 1:
+        if counts[stated.name] > 1:
             raise ProtocolError(
                 f"Two properties are called {stated.name}. Rename one.", stated.place
             )
@@ -217,8 +218,8 @@ def _words_in(code: types.CodeType) -> list[str]:
 def _claim(kind: str, function: Any) -> str:
     """Says what a predicate of liveness requires, in the words of its code if that is one line."""
     try:
-        [definition] = ast.parse(textwrap.dedent(inspect.getsource(function))).body
-    except (OSError, SyntaxError, TypeError, ValueError):
+        definition = definition_of(function)
+    except MissingSource:
         return ""
     match kind, getattr(definition, "body", None):
         case "leads_to", [ast.Return(ast.Tuple([trigger, response]))]:

@@ -8,15 +8,11 @@ that are collected here. None of those affects which runs are searched.
 from __future__ import annotations
 
 import ast
-import functools
-import linecache
 import types
-import warnings
 from collections.abc import Iterable
 
 from ._api import line_of_class
-
-Definition = ast.FunctionDef | ast.AsyncFunctionDef
+from ._source import Definition, Sources, is_generated
 
 #: With these, code can reach a method whose name it does not spell out.
 _REFLECTION = {
@@ -40,31 +36,21 @@ def is_plain_function(node: Definition) -> bool:
     return all(last_name(decorator) in plain for decorator in node.decorator_list)
 
 
-@functools.lru_cache(maxsize=32)
-def parse(source: str) -> ast.Module:
-    """Returns the tree of a file, or an empty one if the file is no longer valid Python."""
-    try:
-        # Python has given its warnings when it compiled the file.
-        with warnings.catch_warnings():
-            warnings.simplefilter("ignore")
-            return ast.parse(source)
-    except (SyntaxError, ValueError):
-        return ast.Module([], [])
-
-
 def _line_of_method(cls: type) -> tuple[str, int] | None:
     """Returns a line within a mixin. Only the statements of protocol classes are recorded."""
     for member in vars(cls).values():
         function = getattr(member, "__func__", member)
-        if isinstance(function, types.FunctionType):
+        if isinstance(function, types.FunctionType) and not is_generated(function):
             return function.__code__.co_filename, function.__code__.co_firstlineno
     return None
 
 
 class Syntax:
-    """The files of some classes and functions. A file without a source counts as empty."""
+    """The files of some classes and functions."""
 
-    def __init__(self, classes: Iterable[type], functions: list[types.FunctionType]) -> None:
+    def __init__(
+        self, classes: Iterable[type], functions: list[types.FunctionType], sources: Sources
+    ) -> None:
         #: The file and the statement of each class.
         self.classes: dict[type, tuple[str, ast.ClassDef]] = {}
         #: The functions that are no methods, in those classes and beside them, with their files.
@@ -75,6 +61,8 @@ class Syntax:
         self.variables: set[str] = set()
         #: Whether the code may call a method by a computed name, such as `"on_" + kind`.
         self.computes_names = False
+        #: Whether some file has no source. That file may use any name.
+        self.is_incomplete = False
         #: For each attribute, what stands before its dot, and the class in which that is written.
         self._attributes: dict[str, list[tuple[str | None, type | None]]] = {}
 
@@ -84,10 +72,13 @@ class Syntax:
             place = line_of_class(cls) or _line_of_method(cls)
             if place:
                 self._places[cls] = place
-        files = {function.__code__.co_filename for function in functions}
+        written = (function for function in functions if not is_generated(function))
+        files = {function.__code__.co_filename for function in written}
         for file in sorted(files | {file for file, _ in self._places.values()}):
-            linecache.checkcache(file)
-            self._read(file, parse("".join(linecache.getlines(file))))
+            if source := sources.of_file(file):
+                self._read(file, source.tree)
+            else:
+                self.is_incomplete = True
 
         #: All names by which the code may refer to a method.
         self.mentioned = {*self.variables, *self._attributes}
@@ -138,7 +129,7 @@ class Syntax:
 
     def is_only_attribute_of(self, name: str, classes: set[type], variables: set[str]) -> bool:
         """Returns true if a name occurs only as `self.name` in `classes`, or after `variables`."""
-        if name in self.variables:
+        if name in self.variables or self.is_incomplete:
             return False
 
         for receiver, cls in self._attributes.get(name, []):

@@ -12,18 +12,18 @@ show, as by `getattr`, it gets the real object, and the step counts as reading a
 from __future__ import annotations
 
 import ast
+import contextlib
 import dataclasses
 import dis
 import enum
 import functools
-import linecache
 import types
 from collections.abc import Callable, Iterable
 from typing import Any
 
 from ._ballots import Ballot
 from ._errors import Place
-from ._syntax import parse
+from ._source import MissingSource, source_of
 
 #: The methods whose first argument is a key, and that touch no other entry.
 _KEYED_METHODS = ("get", "setdefault", "pop", "add", "discard", "remove")
@@ -45,12 +45,14 @@ class Tables:
         self._used_whole: dict[str, set[Place]] = {}
 
         #: The files whose every use of a table is known to be by key.
-        self._files = set()
-        for file in {function.__code__.co_filename for function in functions}:
-            tree = parse("".join(linecache.getlines(file)))
-            if tree.body:
-                self._files.add(file)
-                self._read(file, tree, [])
+        self._files: set[str] = set()
+        for function in functions:
+            # What code without source does with an attribute counts as reading all of it.
+            with contextlib.suppress(MissingSource):
+                source = source_of(function.__code__)
+                if source.file not in self._files:
+                    self._files.add(source.file)
+                    self._read(source.file, source.tree, [])
 
         self.names = frozenset(self._keyed - set(self._used_whole)).intersection(variables)
 

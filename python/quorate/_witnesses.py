@@ -25,6 +25,8 @@ import textwrap
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
+from ._source import MissingSource, definition_of
+
 #: The functions and methods that change nothing, and so may be applied to single outputs.
 _PURE_FUNCTIONS = {
     *(len, abs, min, max, sum, all, any, bool, int, str, isinstance, type, range, zip),
@@ -121,9 +123,8 @@ class NotUnderstood(Exception):
 def count_witnesses(function: Any) -> tuple[int, str]:
     """Returns 1 or 2 if so many outputs show each violation. Otherwise returns 0, and a clause."""
     try:
-        lines, first_line = inspect.getsourcelines(function)
-        [definition] = ast.parse(textwrap.dedent("".join(lines))).body
-    except (OSError, SyntaxError, TypeError, ValueError):
+        definition = definition_of(function)
+    except MissingSource:
         return 0, "its source cannot be read"
 
     # A decorator could run other code than the source shows.
@@ -133,7 +134,7 @@ def count_witnesses(function: Any) -> tuple[int, str]:
     try:
         return _Analysis(function, definition).count(), ""
     except NotUnderstood as error:
-        line = first_line + getattr(error.node, "lineno", 1) - 1
+        line = getattr(error.node, "lineno", definition.lineno)
         code = textwrap.shorten(ast.unparse(error.node).partition("\n")[0], 70, placeholder=" ...")
         return 0, f"`{code}` in line {line} {error.why}"
 
