@@ -41,6 +41,7 @@ from ._places import shown
 from ._properties import read_properties
 from ._replay import Histories
 from ._roles import RoleClass
+from ._source import forget_files
 
 #: The largest value of a bound of a replay.
 REPLAY_BOUND_MAX = 1000
@@ -55,7 +56,11 @@ NAMES_SHOWN_MAX = 3
 class Subject(Declaration):
     """A declared class with all that runs its code: drivers, properties and the automaton."""
 
-    def __init__(self, cls: Any, name: str, overrides: dict[str, Any] | None = None) -> None:
+    def __init__(
+        self, cls: Any, name: str, overrides: dict[str, Any] | None = None, is_check: bool = True
+    ) -> None:
+        #: It is false for a sweep, a run and a replay. Those prove nothing, and need no source.
+        self._is_check = is_check
         #: The roles that are replayed, each with the reason.
         self._replayed: dict[str, NeedsReplay] = {}
         #: Those of them whose clock has numbers, each with the reason.
@@ -63,6 +68,7 @@ class Subject(Declaration):
         #: Whether the next attempt needs the class to be read again, because those have changed.
         self._is_stale = False
         self.histories = Histories()
+        forget_files()
         self._read_with_replay(cls, name, overrides)
 
     def _read_with_replay(self, cls: Any, name: str, overrides: dict[str, Any] | None) -> None:
@@ -132,6 +138,8 @@ class Subject(Declaration):
         predicates = read_properties(self, self._driver_of, self._overrides.get("properties"))
         self.properties = [predicate for predicate in predicates if predicate.kind != "lemma"]
         self.lemmas = [predicate for predicate in predicates if predicate.kind == "lemma"]
+        if self._is_check:
+            self.coverage.withhold_proofs([predicate.name for predicate in predicates])
         self.code_points = self.coverage.points
 
         # A class may state all that it requires by assertions in its handlers.
@@ -359,7 +367,7 @@ class Subject(Declaration):
         if outcome == "no-violation":
             self._refuse_unjudged_liveness()
 
-        notes = []
+        notes = self.inspection.sources.notes_on(outcome, self._is_check)
         if outcome == "inconclusive" and counter:
             attribute, count = counter
             if count >= SUSPICIOUS_COUNTS:
