@@ -7,6 +7,7 @@ Python file, they call back into this module to load it.
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 import signal
 import sys
@@ -48,7 +49,7 @@ def _time_limit(file: str) -> Iterator[None]:
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
 
 
-def _load(reference: str, name: str) -> Subject:
+def _load(reference: str, name: str, is_check: bool) -> Subject:
     """Loads `FILE.py` or `FILE.py:CLASS`. The verdict will call the protocol `name`."""
     if reference.endswith(".py"):
         file = reference
@@ -57,7 +58,7 @@ def _load(reference: str, name: str) -> Subject:
         file, _, class_name = reference.rpartition(":")
 
     with _time_limit(file):
-        return Subject(load(file, class_name or None), name)
+        return Subject(load(file, class_name or None), name, is_check=is_check)
 
 
 def _run(arguments: list[str]) -> int:
@@ -66,10 +67,13 @@ def _run(arguments: list[str]) -> int:
         return _grading.main(arguments[1:])
     if arguments[:2] == ["help", "grade"]:
         return _grading.main(["--help"])
+
     _prepare_for_rust()
+    is_check = arguments[:1] not in (["run"], ["sweep"], ["replay"])
+    load_subject = functools.partial(_load, is_check=is_check)
     # What a handler prints must not get into the report.
     with contextlib.redirect_stdout(sys.stderr):
-        return _core.run_quorate(_load, ["quorate", *arguments])
+        return _core.run_quorate(load_subject, ["quorate", *arguments])
 
 
 def main() -> int:

@@ -126,6 +126,18 @@ class UnfinishedError(ProtocolError):
     exit_code = 20
 
 
+def public_error(error: Exception) -> Error | None:
+    """Returns what a user gets in place of a private exception, or `None` for any other one."""
+    if isinstance(error, NeedsReplay):
+        return ProtocolError(*error.args)
+
+    kind = type(error)
+    is_ours = kind.__module__.partition(".")[0] in (__package__, "_core")
+    if is_ours and not isinstance(error, Error):
+        return InternalError(f"Quorate has not handled its own {kind.__name__}. Please report it.")
+    return None
+
+
 def from_core(code: int, text: str) -> Error:
     """Returns the exception for a failure of the engines, by its exit code. Rust calls it."""
     kinds: dict[int, type[Error]] = {2: QuestionError, 3: FileError, 20: UnfinishedError}

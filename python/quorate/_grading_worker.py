@@ -139,7 +139,7 @@ class Grader:
     def ask(self, command: str, options: dict[str, Any], passing: list[str]) -> tuple[Subject, Any]:
         """Runs a command, whose verdict must be in `passing`. Returns its subject and its JSON."""
         overrides, options = self.assignment.question(options)
-        subject = Subject(self.cls, self.file, overrides)
+        subject = Subject(self.cls, self.file, overrides, is_check=command == "check")
         verdict = _engine.ask(command, subject, options, as_commands=True)
 
         expects_violation = passing == ["violated"]
@@ -201,7 +201,7 @@ class Grader:
     def check_coin(self, test: Test, sweep: dict[str, Any]) -> None:
         """Repeats a sweep with coins that are stuck. If they matter, some run is different."""
         overrides, options = self.assignment.question({**test.options, "no-minimise": True})
-        subject = Subject(_with_stuck_coins(self.cls), self.file, overrides)
+        subject = Subject(_with_stuck_coins(self.cls), self.file, overrides, is_check=False)
         try:
             stuck = _engine.ask("sweep", subject, options).json["sweep"]
         except ProtocolError:

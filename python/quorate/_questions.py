@@ -6,18 +6,19 @@ returns a `Verdict`. A *trace* is a saved run, with one JSON object on each line
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import sys
 import tempfile
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from . import _core
 from ._api import Protocol, Rounds
 from ._engine import Output, ask, supervise, verdict_of
-from ._errors import FileError, QuestionError
+from ._errors import FileError, QuestionError, public_error
 from ._options import CheckOptions, JudgeOptions, OutputOptions, RunOptions, SweepOptions
 from ._subject import Subject
 from ._verdict import Verdict
@@ -29,6 +30,17 @@ elif TYPE_CHECKING:
 
 #: A class, or the name of a protocol or scenario of the catalogue.
 Examined = type[Rounds] | type[Protocol] | str
+
+
+@contextlib.contextmanager
+def _with_public_errors() -> Iterator[None]:
+    """Lets no exception out by which the parts of the package signal to each other."""
+    try:
+        yield
+    except Exception as error:
+        if replacement := public_error(error):
+            raise replacement.with_traceback(error.__traceback__) from error.__cause__
+        raise
 
 
 def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict:
@@ -43,7 +55,8 @@ def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict
     if file and options.get("certificate") and options.get("rounds") == "any":
         # The verifier of the certificate runs the class again, and so has to find its file.
         name = f"{file}:{name}"
-    return ask(method, Subject(protocol, name), options)
+    with _with_public_errors():
+        return ask(method, Subject(protocol, name, is_check=method == "check"), options)
 
 
 def check(
@@ -139,8 +152,11 @@ def replay(
     unexpected = output.take(options)
     if unexpected:
         raise QuestionError(f"a run is repeated as it was: leave out {', '.join(unexpected)}")
-    subject = None if isinstance(protocol, str) else Subject(protocol, _protocol_of(run))
-    return verdict_of(subject, lambda engine: engine.replay(file, output))
+    with _with_public_errors():
+        subject = None
+        if not isinstance(protocol, str):
+            subject = Subject(protocol, _protocol_of(run), is_check=False)
+        return verdict_of(subject, lambda engine: engine.replay(file, output))
 
 
 def judge(
