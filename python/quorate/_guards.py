@@ -30,6 +30,9 @@ class _Guard(_virtual.World):
     seconds = choose = unique_bytes = process_id = _need_replay  # type: ignore[assignment]
     seeded = caches = _need_replay
 
+    def note_database(self, connection: Any) -> None:
+        self._step.refuse("This opens a database.", running_place(), NeedsReplay)
+
     def refuse(self, message: str) -> NoReturn:
         self._step.refuse(message, running_place())
 
@@ -81,6 +84,7 @@ class Inspector(_virtual.World):
             self._enter(None)
             try:
                 live = self._lives[history_name] = history.replayer.replay(history)
+                live.world.transactions.hide_uncommitted()
                 self._adopt(live, [*live.attributes.values(), *live.changes.values()])
             finally:
                 sys.setprofile(profile)

@@ -32,9 +32,10 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, NoReturn
 
-from . import _sqlite, _virtual
-from ._api import READS_ME, Protocol, Step
+from . import _virtual
+from ._api import READS_ME, Protocol, Service, Step
 from ._awaitables import Awaitable, running
+from ._declaration import head
 from ._errors import BUGS, Cancelled, Place, ProtocolError
 from ._event_loop import EventLoop, Task
 from ._handlers import Call, Handlers
@@ -192,7 +193,6 @@ class Live:
         self._module_state: ModuleState = handlers.subject.module_state  # type: ignore[attr-defined]
         #: What it has changed in the modules and classes of packages.
         self.changes: Changes = {}
-        self._transaction = _sqlite.Transaction()
 
         self.world = Surroundings(handlers, step, boots, has_booted)
         self.counts = self.world.counts
@@ -422,17 +422,7 @@ class Live:
     def _begin(self, call: Call, arguments: tuple[Any, ...]) -> None:
         """Calls the handler of an event, or the method of a call. A coroutine becomes a task."""
         if call.handler == "on_message" and type(arguments[1]) is Request:
-            caller, request = arguments
-            _origin.set(Origin(caller, request.number, request.method))
-            if self._transaction.is_shared(self.attributes.get(SERVED), caller, request):
-                self.world.refuse(_sqlite.SHARED_TRANSACTION)
-            try:
-                result = self._role.serve(self.process, request.method, request.arguments)
-            except BaseException as error:
-                finish(self.process, self.origin, None, error)
-                return
-            if not self._start_task(request.method, result):
-                finish(self.process, self.origin, result, None)
+            self._serve(*arguments)
             return
 
         if call.handler == "on_input":
@@ -448,6 +438,39 @@ class Live:
         name = arguments[0] if call.handler == "action" else call.handler
         result = self._handlers.call_handler(call, self.process, arguments)
         self._start_task(name, result, is_action=call.handler == "action")
+        if call.handler == "start" and issubclass(self._role.cls, Service):
+            self._refuse_shared_database()
+            self.world.transactions.commit_first_rows()
+
+    def _refuse_shared_database(self) -> None:
+        """Refuses a served connection that this process has got from a package, and not opened."""
+        served = self.attributes.get(SERVED)
+        is_database = any(base.__module__ == "sqlite3" for base in type(served).__mro__)
+        is_connection = is_database and hasattr(served, "commit")
+        if is_connection and served not in self.world.transactions.connections:
+            message = "All replays would share this database. Give q.role a function that connects."
+            self._refuse_service(message)
+
+    def _serve(self, caller: Any, request: Request) -> None:
+        """Calls the method of a call, and replies unless that method waits."""
+        _origin.set(Origin(caller, request.number, request.method))
+        self._refuse_service(self.world.transactions.fault_before(caller, request))
+
+        try:
+            result = self._role.serve(self.process, request.method, request.arguments)
+        except BaseException as error:
+            finish(self.process, self.origin, None, error)
+            return
+        if not self._start_task(request.method, result):
+            self._refuse_service(self.world.transactions.fault_after(request))
+            finish(self.process, self.origin, result, None)
+
+    def _refuse_service(self, fault: str | None) -> None:
+        """Refuses the design if there is a fault, and names the line that makes this service."""
+        if fault is not None:
+            factory = self._role.factory
+            maker = factory.__init__ if isinstance(factory, type) else factory
+            self.step.refuse(fault, head(maker or self._role.cls.start))
 
     def _start_task(self, name: str, result: Any, is_action: bool = False) -> bool:
         """Starts a task if a handler has returned something to await. Returns true if it has."""

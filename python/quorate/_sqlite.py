@@ -9,7 +9,6 @@ import contextlib
 import functools
 import os
 import random
-import re
 import time
 from collections.abc import Callable
 from typing import Any
@@ -30,38 +29,6 @@ _OK = 0
 _ATTACH = 24
 
 _KEYWORDS = {"current_date": "date", "current_time": "time", "current_timestamp": "datetime"}
-
-SHARED_TRANSACTION = (
-    "Two callers are within one transaction, because a served database is one connection. A real "
-    "database would keep them apart. Give q.role a class with one method for each transaction."
-)
-
-
-class Transaction:
-    """The open transaction of a served connection, and the callers that have taken part in it."""
-
-    def __init__(self) -> None:
-        self._callers: set[Any] = set()
-        self._is_relied_on = False
-
-    def is_shared(self, served: Any, caller: int, request: Any) -> bool:
-        """Notes a request. Returns true if it mixes the work of callers that rely on isolation."""
-        if not any(base.__module__ == "sqlite3" for base in type(served).__mro__):
-            return False
-        if not served.in_transaction:
-            self._callers.clear()
-            self._is_relied_on = False
-
-        # A caller that has restarted would have a new connection.
-        boot = request.number[0] if request.number else None
-        self._callers.add((caller, boot))
-
-        # Python begins a transaction at each write. Unless code asks for one or rolls it back, it
-        # is as if each statement were committed at once.
-        is_sql = request.method.startswith("execute") and request.arguments
-        command = str(request.arguments[0]) if is_sql else request.method
-        self._is_relied_on |= bool(re.match(r"\s*(begin|savepoint|rollback)\b", command, re.I))
-        return self._is_relied_on and len(self._callers) > 1
 
 
 def confine(connection: Any, connect: Any, refuse_file: Callable[[], Any]) -> None:

@@ -62,6 +62,8 @@ class Subject(Declaration):
         self.numeric_roles: dict[str, NeedsNumbers] = {}
         #: Whether the next attempt needs the class to be read again, because those have changed.
         self._is_stale = False
+        #: The names of the roles that have opened a SQLite database, in any attempt.
+        self.roles_with_sqlite: set[str] = set()
         self.histories = Histories()
         self._read_with_replay(cls, name, overrides)
 
@@ -194,6 +196,13 @@ class Subject(Declaration):
             if (driver.has_duplicates, driver.has_restarts) == asked
         ]
         return sorted(set().union(*of_asked) or set().union(*of_all))
+
+    def sqlite_roles(self) -> list[str]:
+        """Returns the names of the roles that have opened a SQLite database in the steps so far.
+
+        The n processes of the checked class have the name "processes".
+        """
+        return sorted(self.roles_with_sqlite)
 
     def watched_attributes(self) -> set[str] | None:
         """Returns the attributes that some predicate reads, or `None` if one may read all."""

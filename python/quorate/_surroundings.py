@@ -20,6 +20,7 @@ from ._instants import reading_of, suspend
 from ._places import running_place, shown
 from ._replay_bounds import Bounds, Counts
 from ._timeline import BOOT, Bound, Timeline
+from ._transactions import Transactions
 
 #: The ticks of the engines in a second.
 TICKS = 1_000_000
@@ -77,6 +78,8 @@ class Surroundings(_virtual.World):
         self._id_count = 0
         self._seeded: dict[random.Random, random.Random] = {}
         self._caches: dict[Any, Any] = {}
+        self._subject: Any = handlers.subject
+        self.transactions = Transactions(handlers.subject.inspection)
 
         #: The errors for what the code has dropped without awaiting it, in the latest callback.
         self.forgotten: list[ProtocolError] = []
@@ -208,6 +211,10 @@ class Surroundings(_virtual.World):
 
     def caches(self) -> dict[Any, Any]:
         return self._caches
+
+    def note_database(self, connection: Any) -> None:
+        self._subject.roles_with_sqlite.add(self._role)
+        self.transactions.connections.append(connection)
 
     def forget_coroutine(self, coroutine: Any) -> None:
         message = f"{coroutine.__name__} is an async def, and this call of it is never awaited."

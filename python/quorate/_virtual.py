@@ -140,6 +140,9 @@ class World:
         """Returns this process's copy of each cached function that it has used."""
         raise NotImplementedError
 
+    def note_database(self, connection: Any) -> None:
+        """Says that code has opened a SQLite database."""
+
     def forget_coroutine(self, coroutine: Any) -> None:
         """Says that a coroutine is dropped without ever having been awaited."""
 
@@ -476,6 +479,7 @@ def _connect(world: World, *arguments: Any, **keywords: Any) -> Any:
     connection = _real("connect")(*arguments, **keywords)
     refuse_file = functools.partial(refuse_outside, world, "changes a real file")
     _sqlite.confine(connection, _real("connect"), refuse_file)
+    world.note_database(connection)
     return connection
 
 

@@ -609,31 +609,6 @@ def test_sql_can_put_its_rows_in_either_random_order(assert_outcomes):
     assert_outcomes(body, [1, 2], is_bounded=True)
 
 
-@pytest.mark.parametrize("statement", ["begin immediate", "rollback"])
-def test_two_callers_cannot_share_the_transaction_of_a_served_connection(statement, write):
-    # One caller's rollback undid the insert of the other, which no real database does.
-    source = f"""
-        import sqlite3
-
-        def database():
-            connection = sqlite3.connect(":memory:")
-            connection.execute("create table seats (owner)")
-            return connection
-
-        class Booker(q.Protocol, n=2, f=0):
-            db, links = q.role(database), "reliable"
-
-            async def on_input(self):
-                statements = ["insert into seats values (1)", {statement!r}]
-                for statement in sorted(statements):
-                    await self.db.execute(statement)
-        """
-    booker = load(str(write(source)), "Booker")
-    with pytest.raises(q.ProtocolError, match="Two callers are within one transaction"):
-        q.check(booker, require="no-exception")
-    assert q.check(booker, n=1, require="no-exception").proved
-
-
 def test_a_loop_that_spins_until_a_deadline_ends(program):
     # The simulator once went beyond the bound on such a loop, and so contradicted the search.
     body = """

@@ -12,7 +12,7 @@ from quorate.services import ObjectStore, ReceiptQueue
 
 
 def database():
-    connection = sqlite3.connect(":memory:")
+    connection = sqlite3.connect(":memory:", isolation_level=None)
     connection.execute("create table seats (number integer, owner integer)")
     return connection
 

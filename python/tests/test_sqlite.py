@@ -1,0 +1,140 @@
+"""SQLite as the stand-in for a database: no transaction counts before it is committed."""
+
+import sqlite3
+
+import pytest
+
+import quorate as q
+from quorate._engine import ask
+from quorate._subject import Subject
+
+
+def database(script, **options):
+    """Returns a function that makes a database with some first rows."""
+
+    def connect():
+        connection = sqlite3.connect(":memory:", **options)
+        connection.executescript(script)
+        return connection
+
+    return connect
+
+
+class Post(q.Service):
+    sent = 0
+
+    def send(self):
+        self.sent += 1
+
+    def invariant_at_most_once(self):
+        assert self.sent <= 1
+
+
+class Sender(q.Protocol, n=2, f=1):
+    db = q.role(database("create table mails (is_sent); insert into mails values (0)"))
+    post, links = q.role(Post), "reliable"
+
+    async def on_input(self):
+        if await self.db.execute("update mails set is_sent = 1 where not is_sent returning 1"):
+            await self.post.send()
+        await self.db.commit()
+
+
+class RestartingSender(Sender, n=1, f=0, restarts=True):
+    repeat_requests = True
+
+
+@pytest.mark.parametrize("design", [Sender, RestartingSender])
+def test_a_mark_that_a_crash_would_roll_back_does_not_count(design):
+    # This was proved, although SQLite itself sends the mail twice.
+    with pytest.raises(q.ProtocolError, match="update mails.*has left a transaction open") as error:
+        q.check(design)
+    assert error.value.filename == __file__
+
+    # Either change would hide the bug, so the advice must not ask for it.
+    assert "isolation_level" not in str(error.value) and "one method" not in str(error.value)
+
+
+@pytest.mark.parametrize("statement", ["begin immediate", "rollback"])
+def test_two_callers_cannot_share_the_transaction_of_a_served_connection(statement):
+    # One caller's rollback undid the insert of the other, which no real database does.
+    class Booker(q.Protocol, n=2, f=0):
+        db, links = q.role(database("create table seats (owner)")), "reliable"
+
+        async def on_input(self):
+            for sql in sorted(["insert into seats values (1)", statement]):
+                await self.db.execute(sql)
+            await self.db.commit()
+
+    with pytest.raises(q.ProtocolError, match="has left a transaction open"):
+        q.check(Booker, require="no-exception")
+    assert q.check(Booker, n=1, require="no-exception").violated == []
+
+
+class Orders:
+    def __init__(self):
+        self.connection = sqlite3.connect(":memory:")
+        self.connection.execute("create table orders (id)")
+        self.connection.execute("insert into orders values (0)")
+
+    def add(self, commits):
+        self.connection.execute("insert into orders values (1)")
+        if commits:
+            self.connection.commit()
+
+    def count(self):
+        return len(self.connection.execute("select * from orders").fetchall())
+
+
+class Shop(q.Protocol, n=1, f=0):
+    db, links, commits, is_confirmed = q.role(Orders), "reliable", q.parameter(True), False
+
+    async def on_input(self):
+        await self.db.add(self.commits)
+        self.is_confirmed = True
+
+    def invariant_stored(self, db):
+        assert db.count() >= 1 + self.is_confirmed
+
+
+def test_a_predicate_sees_the_first_rows_and_only_what_is_committed_since():
+    assert q.check(Shop).violated == []
+    assert q.check(Shop, set={"commits": False}).violated == ["stored"]
+
+
+def test_writes_that_no_code_commits_are_refused():
+    # No predicate would see a seat, so each would hold.
+    class Booker(q.Protocol, n=1, f=0):
+        db, links = q.role(database("create table seats (owner)")), "reliable"
+
+        async def on_input(self):
+            await self.db.execute("insert into seats values (1), (2)")
+
+        @staticmethod
+        def invariant_one_owner(db):
+            assert len(db.execute("select * from seats").fetchall()) <= 1
+
+    class AtOnce(Booker):
+        db = q.role(database("create table seats (owner)", isolation_level=None))
+
+    with pytest.raises(q.ProtocolError, match="insert into seats.*no code commits"):
+        q.check(Booker)
+    assert q.check(AtOnce).violated == ["one-owner"]
+
+
+def test_each_role_that_has_opened_a_database_is_known_after_the_search():
+    class Lazy(q.Service):
+        def ask(self):
+            return sqlite3.connect(":memory:").execute("select 1").fetchone()
+
+    class Mixed(Shop):
+        bare, lazy, post = q.role(database("select 1")), q.role(Lazy), q.role(Post)
+
+        async def on_input(self):
+            await super().on_input()
+            await self.lazy.ask()
+
+    subject = Subject(Mixed, "Mixed")
+    assert subject.sqlite_roles() == []
+    ask("check", subject, {})
+    assert subject.sqlite_roles() == ["bare", "db", "lazy"]
