@@ -345,7 +345,7 @@ class Driver(Handlers):
         subject: Any = self.subject
         if subject.guards_steps:
             return guarded(step, subject.module_state)
-        return contextlib.nullcontext()
+        return subject.watched_code()  # type: ignore[no-any-return]
 
     def _check_state(
         self, call: Call, step: Step, attributes: dict[str, Any], state: _core.Frozen

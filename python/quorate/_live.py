@@ -716,7 +716,10 @@ class Live:
         self.use_step(Step(self._handlers, "start", self._me, ()))
         self._loop.polled.clear()
 
-        with self.activated(is_repeated=not loop.tasks):
+        # A `finally` block may use a connection that no step has used yet.
+        outside = self._handlers.subject.outside  # type: ignore[attr-defined]
+        watched = outside.watched() if loop.tasks else contextlib.nullcontext()
+        with self.activated(is_repeated=not loop.tasks), watched:
             # Each `await` in a `finally` block needs one more cancellation.
             for _ in range(20):
                 for task in list(loop.tasks):

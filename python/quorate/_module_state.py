@@ -28,13 +28,14 @@ import sys
 import threading
 import types
 import weakref
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from . import _virtual
 from ._errors import TEST_TOOLS, ProtocolError, is_of_python
 from ._inspection import Inspection, closure
 from ._objects import slots_of
+from ._outside import Outside, Profiler
 
 #: It stands for an attribute that is not set.
 _MISSING = object()
@@ -234,9 +235,6 @@ class _Namespace(_Watched):
 #: What one process has changed.
 Changes = dict[_Watched, Any]
 
-#: A function for `sys.setprofile`.
-Profiler = Callable[[types.FrameType, str, Any], None]
-
 
 def _are_identical(first: Collection[Any], second: Collection[Any]) -> bool:
     """Compares items in order without `==`, which could run any code and takes 1 for `True`."""
@@ -331,9 +329,10 @@ def _is_ignored(module: Any) -> bool:
 class ModuleState:
     """All that is watched in one check. Only the holder of `one_at_a_time` may use it."""
 
-    def __init__(self, inspection: Inspection, roots: Sequence[Any]) -> None:
+    def __init__(self, inspection: Inspection, roots: Sequence[Any], outside: Outside) -> None:
         """`roots` is all from which the code of the processes can be reached."""
         self._inspection = inspection
+        self._outside = outside
         # `random.gauss` makes two numbers at a time, and keeps one in the generator of its module.
         self._roots = [(root, "") for root in roots] + [(random.gauss, "random.gauss")]
         #: The variables that some process has changed.
@@ -427,12 +426,8 @@ class ModuleState:
             if on_event and self._import is None:
                 on_event(frame, event, argument)
 
-        usual = sys.getprofile()
-        sys.setprofile(profile)
-        try:
+        with self._outside.watched(profile):
             yield
-        finally:
-            sys.setprofile(usual)
 
     def switch_to(self, changes: Changes | None, is_repeated: bool = False) -> None:
         """Undoes the changes that are in place, and makes others.

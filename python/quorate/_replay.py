@@ -131,14 +131,20 @@ class Histories:
         """Returns a kept process with this history, which is then no longer kept."""
         return self._kept.pop((history.name, threading.get_ident()), None)
 
+    def has_kept(self) -> bool:
+        """Returns true if any process is kept."""
+        return bool(self._kept)
+
     def close(self) -> None:
         """Ends the processes that are kept."""
         # A handler that never returns keeps the lock, and its check is given up.
         if not one_at_a_time.acquire(timeout=1):
             return
         try:
-            while self._kept:
-                self._kept.popitem()[1].close()
+            # Each process must end here, also if an earlier one has been refused.
+            with contextlib.ExitStack() as closing:
+                while self._kept:
+                    closing.callback(self._kept.popitem()[1].close)
         finally:
             one_at_a_time.release()
 

@@ -16,6 +16,7 @@ attempt are then forgotten, because the verdict does not rest on them.
 
 from __future__ import annotations
 
+import contextlib
 import functools
 import hashlib
 import inspect
@@ -24,7 +25,7 @@ import os
 import re
 import sys
 import sysconfig
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, NoReturn
 
 from . import _core, _virtual
@@ -37,6 +38,7 @@ from ._errors import NeedsNumbers, NeedsReplay, Place, ProtocolError, QuestionEr
 from ._inspection import Inspection, instructions
 from ._instants import Clocks
 from ._module_state import ModuleState
+from ._outside import Outside
 from ._places import shown
 from ._properties import read_properties
 from ._replay import Histories
@@ -64,6 +66,9 @@ class Subject(Declaration):
         self._is_stale = False
         #: The names of the roles that have opened a SQLite database, in any attempt.
         self.roles_with_sqlite: set[str] = set()
+        self.outside = Outside()
+        #: Whether all code is watched for calls that reach the outside, and not only packages.
+        self._watches_all_code = False
         self.histories = Histories()
         self._read_with_replay(cls, name, overrides)
 
@@ -146,7 +151,21 @@ class Subject(Declaration):
 
     def _watch_modules(self) -> None:
         roots = [root for role in (self.members, *self.roles) for root in roots_of(role)]
-        self.module_state = ModuleState(self.inspection, roots)
+        self.module_state = ModuleState(self.inspection, roots, self.outside)
+
+    def watched_code(self) -> contextlib.AbstractContextManager[None]:
+        """Returns the context in which the user's code runs outside of a replay.
+
+        Without packages it can hardly reach the outside, and a profiler would only slow it down.
+        """
+        if self.inspection.uses_packages or self._watches_all_code:
+            return self.outside.watched()
+        return self.outside.unwatched
+
+    @contextlib.contextmanager
+    def refusing_exceptions(self, method: str) -> Iterator[None]:
+        with self.watched_code(), super().refusing_exceptions(method):
+            yield
 
     def _refuse_drawn(self, n: int) -> None:
         """Refuses a value from an import, unless it is random and only one boot would draw it."""
@@ -213,9 +232,20 @@ class Subject(Declaration):
             watched.update(predicate.reads)
         return watched
 
+    def finish(self) -> None:
+        """Ends the processes, and raises `ProtocolError` if any code has reached for the outside.
+
+        `class.rs` calls it on the confined thread, before it gives any answer.
+        """
+        self.histories.close()
+        self.outside.check_finally(self.head("on_input"))
+
     def close(self) -> None:
         """Ends all that a replay has left running or has replaced, after the check."""
-        self.histories.close()
+        # A report, or a check that was interrupted, leaves processes with `finally` blocks to run.
+        if self.histories.has_kept():
+            with contextlib.suppress(ProtocolError):
+                _core.call_confined(self.histories.close)
         self.module_state.close()
         _virtual.uninstall()
         self._watch_modules()
@@ -362,6 +392,11 @@ class Subject(Declaration):
         `counter` is the attribute that has had the most values, with their number. `raised` says
         why `no-exception` is violated, if it is. Raises `ProtocolError` if an audit fails.
         """
+        # The check starts again to find the line of that call.
+        if self.outside.has_missed_a_call and not self._watches_all_code:
+            self._watches_all_code = self._is_stale = True
+            raise _core.OrderObserved
+
         is_violated = outcome == "violated"
         for driver in self.drivers:
             driver.audit(is_violated)

@@ -5,8 +5,9 @@ While a check has `installed` them, *stand-ins* take the place of functions such
 asks the *world* of its thread, which belongs to the process that is taking a step. On a thread
 without a world, and while a module is being imported, it calls the real function.
 
-Sockets, threads, subprocesses and writes to files are refused before they take effect. That guards
-against accidents, and is no sandbox: an extension in C can do what it likes.
+Python's sockets, threads, subprocesses and writes to files are refused here before they take
+effect. `_outside.py` deals with the connections of extensions in C. Both guard against accidents,
+and are no sandbox.
 """
 
 from __future__ import annotations
@@ -190,16 +191,20 @@ def _world() -> World | None:
 
     A module is imported only once, so what it does then must not be a part of any step.
     """
-    if _here.world is None:
+    if _here.world is None or is_importing():
         return None
+    return _here.world
 
+
+def is_importing() -> bool:
+    """Returns true while this thread imports a module."""
     # Each read of `f_code` would call the audit hook.
     frame: types.FrameType | None = sys._getframe()
     while frame is not None:
         if frame.f_globals is _IMPORTER:
-            return None
+            return True
         frame = frame.f_back
-    return _here.world
+    return False
 
 
 class Time:
@@ -408,10 +413,15 @@ def _empty_copy(cached: Any) -> Any:
     return duplicate
 
 
+def outside_message(what: str, subject: str = "This") -> str:
+    """Returns the refusal of code that `what`, which is a phrase such as "starts a thread"."""
+    advice = _ADVICE.get(what, _USE_SERVICE)
+    return f"{subject} {what}, and no checked code may reach the outside. {advice}"
+
+
 def refuse_outside(world: World, what: str) -> NoReturn:
     """Refuses code that `what`, which is a value of `_OUTSIDE`."""
-    advice = _ADVICE.get(what, _USE_SERVICE)
-    world.refuse(f"This {what}, and no checked code may reach the outside. {advice}")
+    world.refuse(outside_message(what))
 
 
 def _wall_number(world: World) -> float:

@@ -32,6 +32,7 @@ use quorate_simulator::watchdog::watch;
 use quorate_terminal::command_error::exit;
 
 use crate::codec::{MESSAGES, OrderObserved};
+use crate::confinement::{confined, unconfined};
 use crate::entry::entry;
 use crate::failure::Failure;
 use crate::session::Session;
@@ -124,6 +125,27 @@ impl Class {
         catalogue: &Catalogue,
         question: &Question,
     ) -> Result<(Verdict, Vec<String>), Failure> {
+        let work = || self.finished(self.ask_here(catalogue, question));
+        // The threads of a search on several hosts must talk to each other.
+        if question.files.hosts.is_some() { unconfined(work) } else { confined(work)? }
+    }
+
+    /// Lets the subject end its processes. If any code has tried to reach the outside, that
+    /// refusal takes the place of the answer.
+    fn finished<T>(&self, answer: Result<T, Failure>) -> Result<T, Failure> {
+        // A handler that does not return may keep Python's lock for ever.
+        if !matches!(answer, Err(Failure::Library(Error::Unfinished(_)))) {
+            Python::attach(|py| self.subject.call_method0(py, "finish").map(drop))?;
+        }
+        answer
+    }
+
+    /// Does the work of [`Self::ask`] on the calling thread.
+    fn ask_here(
+        &self,
+        catalogue: &Catalogue,
+        question: &Question,
+    ) -> Result<(Verdict, Vec<String>), Failure> {
         let mut question = question.clone();
         if flips_bits(&question) {
             let text = "a Python object has no layout in bits: leave out flips and protect";
@@ -197,11 +219,21 @@ impl Class {
         trace: &Trace,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         let is_fifo = trace.header.time.as_ref().is_some_and(|time| time.fifo);
-        self.answer(catalogue.clone(), is_fifo, |catalogue| quorate::replay(catalogue, trace))
+        let replay = |catalogue: &Catalogue| quorate::replay(catalogue, trace);
+        confined(|| self.finished(self.answer(catalogue.clone(), is_fifo, replay)))?
+    }
+
+    /// Verifies a certificate.
+    pub(crate) fn verify(
+        &self,
+        catalogue: &Catalogue,
+        file: &CertificateFile,
+    ) -> Result<Verified, Failure> {
+        confined(|| self.finished(self.verify_here(catalogue, file)))?
     }
 
     /// Verifies a certificate, and begins anew whenever further dicts turn out to need their order.
-    pub(crate) fn verify(
+    fn verify_here(
         &self,
         catalogue: &Catalogue,
         file: &CertificateFile,

@@ -9,6 +9,7 @@
 //!   that agree in the attributes which it has read.
 //! - `rounds` and `protocol` give the steps to the engines, and `symmetry` checks them in rounds.
 //! - `class` runs a check, for the command line here and for the package's `functions`.
+//! - `confinement` keeps the threads of that check away from the outside.
 #![cfg(feature = "extension")]
 
 mod anonymous;
@@ -16,6 +17,7 @@ mod automaton;
 mod call;
 mod class;
 mod codec;
+mod confinement;
 mod declaration;
 mod entry;
 mod failure;
@@ -136,6 +138,8 @@ fn judge(
 mod _core {
     #[pymodule_export]
     use super::codec::{Aliased, Codec, Frozen, OrderObserved, TooDeep};
+    #[pymodule_export]
+    use super::confinement::{call_confined, has_tried_to_connect, is_confined, take_refused_call};
     #[pymodule_export]
     use super::functions::{Engine, keywords};
     #[pymodule_export]

@@ -1,0 +1,255 @@
+"""No check reaches the outside, also not through code in C. Each server here is the test's own."""
+
+import contextlib
+import socket
+import sys
+import textwrap
+import threading
+
+import psycopg
+import pytest
+from conftest import quorate
+
+import quorate as q
+from quorate import _core
+from quorate._loading import load
+
+#: A driver in C, as far as Python can tell. Each function hides its errors.
+DRIVER = """
+import ctypes, socket, struct
+
+libc = ctypes.CDLL(None, use_errno={keeps_errno})
+TCP = struct.pack("=H", socket.AF_INET) + struct.pack("!H4B8x", {tcp}, 127, 0, 0, 1)
+UDP = struct.pack("=H", socket.AF_INET) + struct.pack("!H4B8x", {udp}, 127, 0, 0, 1)
+UNIX = struct.pack("=H", socket.AF_UNIX) + {unix!r}
+OPEN, TOUCH = {open}, {touch!r}
+
+def connect(family, address):
+    descriptor = libc.socket(family, socket.SOCK_STREAM, 0)
+    libc.connect(descriptor, address, len(address))
+    libc.close(descriptor)
+
+def send_datagram():
+    descriptor = libc.socket(socket.AF_INET, socket.SOCK_DGRAM, 0)
+    libc.sendto(descriptor, b"x", 1, 0, UDP, len(UDP))
+    libc.close(descriptor)
+"""
+
+#: `{line}` is at one place at a time, and is `pass` at the others.
+DESIGN = """
+import asyncio, contextlib, os
+{top}
+
+class Served:
+    def __init__(self):
+        {factory}
+
+    def echo(self):
+        {method}
+
+class Client(q.Protocol, n=2, f=0):
+    store, links, is_done = q.role(Served), "reliable", False
+
+    def __init__(self):
+        {constructor}
+
+    async def on_input(self):
+        await self.store.echo()
+        with contextlib.suppress(BaseException):
+            {handler}
+        self.is_done = True
+        try:
+            await asyncio.Event().wait()
+        finally:
+            {cleanup}
+
+    def invariant_sane(self):
+        {predicate}
+        return self.is_done in (False, True)
+"""
+
+PLACES = ("factory", "method", "constructor", "handler", "cleanup", "predicate")
+
+
+class Servers:
+    """Servers of each kind on loopback, and one connection that was opened before the check."""
+
+    def __init__(self, folder, closing):
+        self.tcp = closing.enter_context(socket.create_server(("127.0.0.1", 0)))
+        self.port = self.tcp.getsockname()[1]
+        self.udp = closing.enter_context(socket.socket(type=socket.SOCK_DGRAM))
+        self.udp.bind(("127.0.0.1", 0))
+        self.unix = closing.enter_context(socket.socket(socket.AF_UNIX))
+        self.unix.bind(str(folder / "s"))
+        self.unix.listen()
+        self.client = closing.enter_context(socket.create_connection(self.tcp.getsockname()))
+        self.accepted = closing.enter_context(self.tcp.accept()[0])
+        self.file = folder / "touched"
+
+    def driver(self, keeps_errno=False):
+        return DRIVER.format(
+            keeps_errno=keeps_errno,
+            tcp=self.port,
+            udp=self.udp.getsockname()[1],
+            unix=self.unix.getsockname().encode(),
+            open=self.client.fileno(),
+            touch=f"touch {self.file}".encode(),
+        )
+
+    def assert_untouched(self):
+        assert not self.file.exists()
+        for server in (self.tcp, self.unix, self.udp, self.accepted):
+            server.setblocking(False)
+            with pytest.raises(BlockingIOError):
+                server.accept() if server in (self.tcp, self.unix) else server.recv(1)
+
+    def assert_usable(self):
+        socket.create_connection(self.tcp.getsockname()).close()
+        self.client.sendall(b"y")
+        self.accepted.setblocking(True)
+        assert self.accepted.recv(1) == b"y"
+
+
+@pytest.fixture
+def servers(tmp_path_factory):
+    with contextlib.ExitStack() as closing:
+        yield Servers(tmp_path_factory.mktemp("s"), closing)
+
+
+def design(top, line, place="handler"):
+    return DESIGN.format(top=top, **{**dict.fromkeys(PLACES, "pass"), place: line})
+
+
+def assert_refused(servers, file, line, words="no checked code may reach the outside", **options):
+    with pytest.raises(q.ProtocolError, match=words) as refused:
+        q.check(load(str(file), "Client"), **options)
+    assert refused.value.filename == str(file) and line in str(refused.value)
+    servers.assert_untouched()
+    servers.assert_usable()
+
+
+#: Each call, and the part of the line at which it is made.
+CALLS = {
+    "connect(socket.AF_INET, TCP)": "libc.connect(",
+    "connect(socket.AF_UNIX, UNIX)": "libc.connect(",
+    "send_datagram()": "libc.sendto(",
+    "libc.send(OPEN, b'x', 1, 0)": "libc.send(",
+    "libc.write(OPEN, b'x', 1)": "libc.write(",
+    "os.write(OPEN, b'x')": "os.write(",
+    "libc.system(TOUCH)": "libc.system(",
+}
+
+
+def on_linux(values):
+    """Returns the parameters of a test that needs the kernel's filter."""
+    return list(values) if sys.platform == "linux" else []
+
+
+@pytest.mark.parametrize("keeps_errno", [False, True])
+@pytest.mark.parametrize("call", on_linux(CALLS))
+def test_a_call_in_c_is_refused_although_its_error_is_hidden(call, keeps_errno, servers, write):
+    assert_refused(servers, write(design(servers.driver(keeps_errno), call)), CALLS[call])
+
+
+@pytest.mark.parametrize("threads", [1, 3])
+@pytest.mark.parametrize("place", on_linux(PLACES))
+def test_psycopg_is_refused_wherever_it_connects(place, threads, servers, write):
+    # A check once wrote six rows to a real table, and said "proved".
+    line = f"psycopg.connect('host=127.0.0.1 port={servers.port}')"
+    assert_refused(servers, write(design("import psycopg", line, place)), line, threads=threads)
+
+
+@pytest.fixture
+def database(servers):
+    """Returns a connection of psycopg, whose server has answered only the greeting."""
+
+    def greet():
+        peer = servers.tcp.accept()[0]
+        peer.recv(1000)
+        # These are PostgreSQL's messages AuthenticationOk and ReadyForQuery.
+        peer.sendall(b"R\0\0\0\x08\0\0\0\0Z\0\0\0\x05I")
+        peers.append(peer)
+
+    peers = []
+    thread = threading.Thread(target=greet)
+    thread.start()
+    options = {"sslmode": "disable", "gssencmode": "disable", "autocommit": True}
+    connection = psycopg.connect(host="127.0.0.1", port=servers.port, **options)
+    thread.join()
+    with peers[0] as peer, contextlib.closing(connection):
+        yield connection
+        peer.setblocking(False)
+        with contextlib.suppress(BlockingIOError):
+            assert b"insert" not in peer.recv(1000)
+
+
+@pytest.mark.parametrize("has_filter", [*on_linux([True]), False])
+def test_a_connection_from_before_the_check_is_refused(has_filter, database, monkeypatch):
+    monkeypatch.setattr(_core, "is_confined", lambda: has_filter)
+
+    class Writer(q.Protocol, n=1, f=0):
+        async def on_input(self):
+            await q.sleep(1)
+            with contextlib.suppress(psycopg.Error):
+                database.execute("insert into precious values (1)")
+
+        def is_final(self):
+            return not self.suspended()
+
+    with pytest.raises(q.ProtocolError, match="(?s)reach the outside.*insert into precious"):
+        q.check(Writer)
+
+
+PLAIN = """
+import contextlib, ftplib{imports}
+
+class Client(q.Protocol, n=1, f=0):
+    problem, is_done = None, False
+
+    def on_input(self):
+        while not self.is_done:
+            with contextlib.suppress(Exception):
+                {line}
+            self.is_done = {gives_up}
+
+    def is_final(self):
+        return self.is_done
+"""
+
+
+@pytest.mark.parametrize(
+    ("imports", "line", "gives_up"),
+    on_linux(
+        [
+            (", psycopg", "psycopg.connect(host='127.0.0.1', port={})", False),
+            (", redis", "redis.Redis('127.0.0.1', {}).ping()", True),
+            ("", "ftplib.FTP().connect('127.0.0.1', {})", True),
+        ]
+    ),
+)
+def test_a_class_that_is_never_replayed_is_confined_too(imports, line, gives_up, servers, write):
+    line = line.format(servers.port)
+    assert_refused(servers, write(PLAIN.format(**locals())), line)
+
+
+@pytest.mark.parametrize("command", on_linux(["check", "sweep", "run"]))
+def test_each_command_is_confined(command, servers, write):
+    file = write(design(servers.driver(), "connect(socket.AF_INET, TCP)"))
+    done = quorate(command, f"{file}:Client")
+    assert done.returncode == 3 and "libc.connect(" in done.stderr, done
+    servers.assert_untouched()
+
+
+@pytest.mark.parametrize("place", PLACES)
+def test_without_the_kernel_a_known_driver_is_refused(place, servers, write, monkeypatch):
+    monkeypatch.setattr(_core, "is_confined", lambda: False)
+    line = f"psycopg.connect('host=127.0.0.1 port={servers.port}')"
+    file = write(design("import psycopg", line, place))
+    assert_refused(servers, file, line, "uses psycopg, which connects in C")
+
+
+@pytest.mark.parametrize("has_filter", [*on_linux([True]), False])
+def test_a_fake_may_raise_the_exceptions_of_a_driver(has_filter, write, monkeypatch):
+    monkeypatch.setattr(_core, "is_confined", lambda: has_filter)
+    source = design("import psycopg", "raise psycopg.errors.UniqueViolation('taken')")
+    assert q.check(load(str(write(textwrap.dedent(source))), "Client")).violated == []
