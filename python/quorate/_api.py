@@ -147,6 +147,11 @@ class Group:
             sent.add(message)
 
 
+#: The numbers of messages, outputs, readings of the clock and timers before a timer in its step. A
+#: process may pause there, which matters only with clocks. Without those, the tuple is empty.
+TimerStart = tuple[int, ...]
+
+
 class Step:
     """One execution of a handler: what it reads, draws and causes."""
 
@@ -158,6 +163,8 @@ class Step:
     shown_instant: Place | None = None
     #: Whether it is evaluating the condition of a `q.until`.
     is_in_condition = False
+    #: How many timers it has started, in a model with clocks.
+    timer_starts = 0
 
     def __init__(
         self,
@@ -303,6 +310,34 @@ class Step:
         if len(self.draws) >= len(self.choices):
             return reading_of(suspend(self, (method, operand, 0)) << 1 | 1)
         return reading_of(self.draw(method, operand, 0))
+
+    def timer_start(self) -> TimerStart:
+        """Returns where in this step a timer starts that is set now."""
+        if not self.group.has_clocks:
+            return ()
+
+        kinds = [effect[0] for effect in self.effects]
+        sends = kinds.count("send") + self.group.n * kinds.count("broadcast")
+        readings = sum(method.startswith("now ") for method, _, _ in self.draws)
+        self.timer_starts += 1
+        return sends, kinds.count("output"), readings, self.timer_starts
+
+    def set_timer(self, name: Any, ms: Any, at: Any, start: TimerStart) -> None:
+        """Sets a timer for the instant `at`, or if that is `None`, for the duration `ms`."""
+        if at is not None:
+            deadline = timer_deadline(at)
+            if isinstance(deadline, Instant):
+                self.effects.append(("set_timer_at", self.timer_name(name), deadline, *start))
+            elif deadline == math.inf:
+                self.effects.append(("cancel_timer", self.timer_name(name)))
+            else:
+                self.effects.append(("set_timer", self.timer_name(name), 0, *start))
+            return
+
+        number = timer_ms(ms)
+        if not 0 <= number <= TIMER_MS_MAX:
+            raise ValueError(f"a timer runs between 0 ms and a day, not {number} ms")
+        self.effects.append(("set_timer", self.timer_name(name), round(number * 1000), *start))
 
     def timer_name(self, name: Any) -> _core.Frozen:
         """Freezes the name of a timer, or refuses it."""
@@ -673,7 +708,9 @@ class Protocol(Base):
     bounds the round number of each `Ballot`, and `rounds="any"` proves the protocol for all
     ballots.
 
-    The class attribute `clocks = q.Clocks(...)` bounds the drift, the pauses and the skew.
+    The class attribute `clocks = q.Clocks(...)` bounds the drift, the pauses and the skew. Beside a
+    `timing` other than "asynchronous", `delay = 500` says that a message takes at most 500 ms, in
+    place of 10.
     """
 
     __slots__ = ()
@@ -701,8 +738,10 @@ class Protocol(Base):
     max_overlaps: ClassVar[int] = 1
     #: The assumptions that the protocol is meant to rely on, and that a check therefore does not
     #: test: "immediate-self-messages", "all-requests", "random-choices", "no-duplicates", "fifo",
-    #: "no-restarts", "no-pauses", "no-drift" and "no-repeated-requests". It may also name the
-    #: guarantees of `quorate.services`: "definite-refusals" and "ordered-delivery".
+    #: "no-restarts", "no-pauses", "no-drift", "no-repeated-requests", "distinct-readings",
+    #: "no-clock-jumps", "boot-together" and "no-failed-calls". It may also have "serializable" for
+    #: a SQL database, and the guarantees of `quorate.services`: "definite-refusals" and
+    #: "ordered-delivery".
     assumes: ClassVar[Sequence[str]] = ()
     #: The time after the last fault within which a random run must meet its liveness requirements.
     recovery_ms: ClassVar[int] = 1000
@@ -776,7 +815,7 @@ class Protocol(Base):
         """Starts or restarts a timer, so that `on_timer(name)` runs after `ms` milliseconds.
 
         `name` is any plain data, as in `self.set_timer("retry", ms=100)`. For comparison, a
-        message takes at most 10 ms where delays are bounded. Raises `ValueError` unless `ms` is
+        message takes at most 10 ms if `delay` is left out. Raises `ValueError` unless `ms` is
         between 0 and a day.
 
         With `at` in place of `ms`, the timer fires when the clock shows that instant, or at once if
@@ -785,20 +824,7 @@ class Protocol(Base):
         step = self._quorate
         if (ms is None) == (at is None):
             raise TypeError("set_timer takes either a duration ms or a deadline at")
-        if at is not None:
-            deadline = timer_deadline(at)
-            if isinstance(deadline, Instant):
-                step.effects.append(("set_timer_at", step.timer_name(name), deadline))
-            elif deadline == math.inf:
-                step.effects.append(("cancel_timer", step.timer_name(name)))
-            else:
-                step.effects.append(("set_timer", step.timer_name(name), 0))
-            return
-
-        number = timer_ms(ms)
-        if not 0 <= number <= TIMER_MS_MAX:
-            raise ValueError(f"a timer runs between 0 ms and a day, not {number} ms")
-        step.effects.append(("set_timer", step.timer_name(name), round(number * 1000)))
+        step.set_timer(name, ms, at, step.timer_start())
 
     def set_timer_between(self, name: Any, min_ms: int, max_ms: int) -> None:
         """Starts or restarts a timer, for a random number of milliseconds, both ends included.
@@ -812,7 +838,8 @@ class Protocol(Base):
                 f"a timer runs for whole ms between 0 and a day, not {min_ms} to {max_ms}"
             )
         step = self._quorate
-        step.effects.append(("set_timer_between", step.timer_name(name), int(min_ms), int(max_ms)))
+        operands = step.timer_name(name), int(min_ms), int(max_ms), *step.timer_start()
+        step.effects.append(("set_timer_between", *operands))
 
     def cancel_timer(self, name: Any) -> None:
         """Stops a timer, if it is running."""
@@ -904,6 +931,9 @@ class Service(Protocol):
 
     __slots__ = ()
 
+    #: What a shipped service promises to every design, as a clause for the verdict, in which {}
+    #: stands for the name of the role.
+    _quorate_promise: ClassVar[str | None] = None
     #: The guarantees that a design can ask of this class with `assumes`. Each has its clause for
     #: the verdict, in which {} stands for the name of the role.
     _quorate_guarantees: ClassVar[Mapping[str, str]] = types.MappingProxyType({})

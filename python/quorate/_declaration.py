@@ -22,6 +22,8 @@ import inspect
 import itertools
 import re
 from collections.abc import Collection, Iterator, Sequence
+from datetime import timedelta
+from fractions import Fraction
 from string import ascii_uppercase
 from typing import Any, NoReturn
 
@@ -30,15 +32,17 @@ from ._api import Base, Protocol, Rounds, Service, line_of_attribute
 from ._continuations import Programs
 from ._coverage import Coverage
 from ._errors import Cancelled, Error, NeedsReplay, Place, ProtocolError, QuestionError
+from ._failed_calls import REFUSED, RESET, handles_failed_calls
 from ._footprints import VARIABLES, bits_of
 from ._inspection import Inspection, own_uses
-from ._instants import TIMER_MS_MAX, Clocks
+from ._instants import TIMER_MS_MAX, Clocks, ticks_of
 from ._objects import Record, Unfreezable, new_codec
 from ._order import EVERY_HOLDER, Orders
 from ._placement import refuse_ignored_declarations
 from ._problems import ALIASES, PROBLEMS, default_promises
 from ._roles import SERVED, Parameter, RoleClass, read_roles, takes, written
 from ._tables import Tables
+from ._tasks import Reply
 from ._threshold import ThresholdRounds, check_class
 
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
@@ -56,10 +60,21 @@ ASSUMPTIONS = (
     "no-pauses",
     "no-drift",
     "no-repeated-requests",
+    "distinct-readings",
+    "no-clock-jumps",
+    "boot-together",
+    "no-failed-calls",
 )
 
+#: The assumption that each call of a role with a SQLite database is one serializable transaction.
+_SERIALIZABLE = "serializable"
+
+#: The default of `delay`, in milliseconds.
+_DELAY_MS = 10
+
 #: The names of built-in settings, of the parameters of predicates, and of inherited members.
-_RESERVED = {"each", "repeat_requests", "processes", "messages", "outputs", *dir(Base)}
+_RESERVED = {"each", "repeat_requests", "calls_fail", "processes", "messages", "outputs"}
+_RESERVED.update(dir(Base))
 
 #: The class attributes that bound a replay, in the order of `Bounds` in `_live.py`.
 REPLAY_SETTINGS = {
@@ -142,6 +157,8 @@ class Declaration:
         self._read_defaults()
         self._read_switches()
         self._read_assumptions()
+        self._read_failed_calls()
+        self._read_delay()
         self._read_clocks()
         self._read_replay_settings()
         if not self.is_graded:
@@ -396,6 +413,44 @@ class Declaration:
             place = line_of_attribute(author, "repeat_requests")
             raise ProtocolError(f"{message} Remove it.", place)
 
+    def _read_failed_calls(self) -> None:
+        """Finds out whether the code expects a call of a service to fail."""
+        inspection = self.inspection
+        #: The replies by which a call can fail. `failed_calls.rs` fills in its number and method.
+        self.failed_replies: list[_core.Frozen] = []
+        if self.has_services and handles_failed_calls(inspection.functions, inspection.sources):
+            for error in REFUSED, RESET:
+                self.failed_replies.append(self.codec.freeze(Reply(None, "", None, error)))
+
+    def _read_delay(self) -> None:
+        """Reads the bound on the delay of a message.
+
+        Many classes have a `delay` of their own, such as a backoff. So it is the declaration only
+        beside a timing that bounds delays, and only if no handler assigns it.
+        """
+        author = self._author()
+        #: Whether the class declares it.
+        self.has_delay = False
+        self.delay_ticks = _DELAY_MS * 1000
+        owner: Any = next((base for base in author.__mro__ if "delay" in vars(base)), None)
+        if owner is None or self.in_rounds:
+            return
+
+        delay = vars(owner)["delay"]
+        is_timely = {self.timing, getattr(owner, "timing", self.timing)} != {"asynchronous"}
+        _, is_assigned = own_uses(author, "delay")
+        is_data = isinstance(delay, int | float | str | tuple | list | timedelta | Fraction)
+        if not (is_timely and is_data) or is_assigned:
+            return
+
+        ticks = ticks_of(delay)
+        if not ticks:
+            message = f"{owner.__name__}.delay cannot be {delay!r}."
+            advice = "Write the most milliseconds that a message takes, above 0 and up to a day."
+            raise ProtocolError(f"{message} {advice}", line_of_attribute(owner, "delay"))
+        self.has_delay = True
+        self.delay_ticks = ticks
+
     def _read_clocks(self) -> None:
         """Reads the bounds on clocks. A class that calls `self.now` has the usual ones."""
         readings = []
@@ -423,7 +478,8 @@ class Declaration:
         """Reads the assumptions that a class relies on, and that a check therefore leaves alone."""
         author = self._author()
         offered = [name for role in (self.members, *self.roles) for name in _guarantees_of(role)]
-        assumed = _assumed_by(author, [*ASSUMPTIONS, *offered])
+        assumed = _assumed_by(author, [*ASSUMPTIONS, _SERIALIZABLE, *offered])
+        self.assumes_serializable = _SERIALIZABLE in assumed
         self._read_guarantees(assumed)
 
         # A class that states one of these declarations has chosen that part of its model.
@@ -442,7 +498,7 @@ class Declaration:
         self.assumes = [index for index, name in enumerate(ASSUMPTIONS) if name in assumed]
 
     def _read_guarantees(self, assumed: list[str]) -> None:
-        """Turns on those guarantees of each service that the design or the service assumes."""
+        """Lists what each service promises, and turns on the guarantees that are assumed of it."""
         #: The clauses for the verdict.
         self.guarantees: list[str] = []
         for role in (self.members, *self.roles):
@@ -452,6 +508,8 @@ class Declaration:
                 # A rule of the model holds for all processes, so a role can only repeat one.
                 names.update(_assumed_by(role.cls, [*offered, *assumed]))
 
+            if promise := getattr(role.cls, "_quorate_promise", None):
+                self.guarantees.append(promise.format(role.name))
             role.guarantees = names & offered.keys()
             for name in sorted(role.guarantees):
                 self.guarantees.append(offered[name].format(role.name))
@@ -621,7 +679,7 @@ def _assumed_by(cls: type, known: list[str]) -> list[str]:
             continue
 
         message = f"{cls.__name__}.assumes cannot have {name!r}."
-        if name in ASSUMPTIONS:
+        if name in (*ASSUMPTIONS, _SERIALIZABLE):
             advice = "That rule holds for the whole design, so write it in the checked class."
         else:
             choices = ", ".join(map(repr, dict.fromkeys(known)))

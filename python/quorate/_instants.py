@@ -413,8 +413,8 @@ class Clocks:
     """Bounds on clocks and pauses, as in `clocks = q.Clocks(drift=0.01, pause=20)` in a class.
 
     You can also pass it to a check as the keyword `clocks`, which overrides only the bounds that it
-    names. A drift or a pause that is left out is 0, and a check tests whether its proof depends on
-    that.
+    names. Each bound but the skew is 0 if it is left out, and a check tests whether its proof
+    depends on that.
 
     >>> print(Clocks(drift=0.01, pause=20, skew="any"))
     drift=1%,pause=20ms,skew=any
@@ -430,6 +430,12 @@ class Clocks:
     #: How many milliseconds two clocks may be apart, or "any". Code may compare the clocks of two
     #: processes only if this is given.
     skew: Duration | Literal["any"] | None = None
+    #: The milliseconds to a multiple of which `self.now()` is rounded down.
+    resolution: Duration | None = None
+    #: By how many milliseconds a restart may set a clock back, or "any".
+    jump: Duration | Literal["any"] | None = None
+    #: How many milliseconds after the others a process may boot for the first time, or "any".
+    boots: Duration | Literal["any"] | None = None
 
     def __post_init__(self) -> None:
         str(self)
@@ -443,15 +449,24 @@ class Clocks:
                 raise QuestionError(f"the drift cannot be {self.drift!r}. {advice}")
             parts.append(f"drift={_decimal(float(self.drift) * 100, 4)}%")
 
-        for name, bound in ("pause", self.pause), ("skew", self.skew):
-            if bound in ("any", math.inf):
+        for name in "pause", "skew", "resolution", "jump", "boots":
+            bound = getattr(self, name)
+            may_be_any = name != "resolution"
+            if may_be_any and bound in ("any", math.inf):
                 parts.append(f"{name}=any")
-            elif _is_multiple(_as_ms(bound), 1000, TIMER_MS_MAX):
+            elif ticks_of(bound) is not None:
                 parts.append(f"{name}={_decimal(float(_as_ms(bound)), 3)}ms")
             elif bound is not None:
-                advice = 'Write "any", or milliseconds up to a day with at most three decimals'
+                start = 'Write "any", or' if may_be_any else "Write"
+                advice = f"{start} milliseconds up to a day with at most three decimals"
                 raise QuestionError(f"the {name} cannot be {bound!r}. {advice}")
         return ",".join(parts) or "usual"
+
+
+def ticks_of(duration: Any) -> int | None:
+    """Returns the microseconds of a duration, or `None` unless they are whole and at most a day."""
+    ms = _as_ms(duration)
+    return round(float(ms) * 1000) if _is_multiple(ms, 1000, TIMER_MS_MAX) else None
 
 
 def _is_multiple(number: Any, parts: int, most: float) -> bool:

@@ -16,12 +16,15 @@ import ast
 import builtins
 import difflib
 import inspect
+import re
 from collections.abc import Iterator
+from datetime import timedelta
+from fractions import Fraction
 from typing import Any, NoReturn
 
 from ._api import Durable, Protocol, Service, line_of_attribute, line_of_class
 from ._errors import ProtocolError
-from ._instants import Clocks
+from ._instants import Clocks, ticks_of
 from ._roles import HANDLERS, PREDICATE, Constant, Parameter, RoleClass, declared, written
 from ._source import Definition, Sources
 from ._syntax import Syntax, is_plain_function, last_name
@@ -71,7 +74,10 @@ _SYNONYMS = {
 }
 
 #: The keywords of `Clocks`.
-_CLOCK_BOUNDS = ("drift", "pause", "skew")
+_CLOCK_BOUNDS = ("drift", "pause", "skew", "resolution", "jump", "boots")
+
+#: The names that suggest a bound on the delay of a message.
+_DELAY = re.compile(r"delay|latenc|^(delta|rtt|round_trip)(_|$)", re.IGNORECASE)
 
 #: The options that bound a search. A class has no say in those.
 _BOUNDS = ("max_crashes", "max_restarts", "max_timeouts", "max_losses", "max_lies")
@@ -158,6 +164,8 @@ def _check_place(subject: Declaration, role: RoleClass, owner: type, name: str, 
         _refuse(owner, name, "has no effect", "Write clocks = q.Clocks(drift=0.01, pause=20).")
     if name in _CLOCK_BOUNDS and subject.clocks and isinstance(value, int | float | str):
         _refuse(owner, name, "has no effect", f"Write clocks = q.Clocks({name}={value!r}).")
+    if _DELAY.search(name):
+        _check_delay(subject, owner, name, value)
     if name in _BOUNDS:
         option = name.replace("_", "-")
         _refuse(owner, name, "has no effect", f"Give the check --{option}, or {name}=.")
@@ -176,6 +184,23 @@ def _check_place(subject: Declaration, role: RoleClass, owner: type, name: str, 
         if not agrees:
             why = "has no effect in a role, because it holds for the whole design"
             _refuse(owner, name, why, _advice_for(name, subject.cls))
+
+
+def _check_delay(subject: Declaration, owner: type, name: str, value: Any) -> None:
+    """Refuses an attribute that no code reads, and that looks like the bound on delays."""
+    is_data = isinstance(value, int | float | str | tuple | list | timedelta | Fraction | Parameter)
+    if not is_data or name in subject.inspection.assigned or subject.in_rounds:
+        return
+    # The declaration itself passes, and so does a constant from which it has its value.
+    if subject.has_delay and ticks_of(value) == subject.delay_ticks:
+        return
+
+    if subject.timing != "asynchronous":
+        advice = f"To bound the delay of a message, write delay = <ms> in {subject.cls.__name__}."
+        _refuse(owner, name, "is never read, so it has no effect", advice)
+    if name == "delay" or subject.clocks:
+        advice = f'To bound it, write timing = "synchronous" and delay = <ms> in {subject.cls.__name__}.'
+        _refuse(owner, name, "has no effect, because a message may take any time", advice)
 
 
 def _shipped_settings(cls: type) -> set[str]:

@@ -28,10 +28,11 @@ from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
 from . import _core, _references
-from ._api import READS_ME, WAITING, Protocol, Step
+from ._api import READS_ME, WAITING, Protocol, Step, TimerStart
 from ._awaitables import Awaitable, discard, running
 from ._continuations import Continuation, Frame, Programs
 from ._errors import BUGS, Cancelled, Error, NeedsReplay, ProtocolError
+from ._failed_calls import is_failed_call
 from ._instants import as_data
 from ._objects import Record, Unfreezable
 
@@ -219,7 +220,10 @@ def finish(process: Any, origin: Origin | None, result: Any, error: BaseExceptio
     """Replies to the call that a method has served, if any. Raises `error` unless it is a reply."""
     step = process._quorate
     wants_reply = origin is not None and origin.number is not None
-    if error is not None:
+    if error is not None and is_failed_call(error):
+        # Whoever has asked for the work gets the error, as from a real server. That is no bug.
+        result = None
+    elif error is not None:
         # An exception of Python or of a library is a bug of a service. As a reply it could go
         # unnoticed, because a quorum does not need every call. But an object that knows nothing of
         # Quorate, such as a database, answers with exceptions of any class.
@@ -619,7 +623,7 @@ class Tasks:
         """Runs a task until it ends, or until it comes to an `await` at which it must wait."""
         # Timers are set only once the task waits, which is at the same instant. So a scope that
         # ends at once has no effect, and an action that does nothing else still counts as disabled.
-        new_timers: dict[str, Awaitable] = {}
+        new_timers: dict[str, tuple[Awaitable, TimerStart]] = {}
 
         while True:
             stack_name = _stack_name(name, len(scopes))
@@ -638,11 +642,13 @@ class Tasks:
                 continue
 
             self._use(awaited, stack)
+            # As in `asyncio`, a timeout starts before the work that it limits.
+            timed = awaited, self.step.timer_start()
             if awaited.kind == "coroutine":
                 depth = len(scopes) + 1
                 timer = _scope_timer(name, awaited.coroutine.__name__, depth)
                 scopes.append(Scope(timer))
-                new_timers[timer] = awaited
+                new_timers[timer] = timed
                 self._stacks[_stack_name(name, depth)] = self._new_stack(awaited.coroutine)
                 value = error = None
                 continue
@@ -654,18 +660,14 @@ class Tasks:
             value = _result(wait)
             error = None
 
-        new_timers[_timer(name, wait.kind)] = awaited
-        for timer, timed in new_timers.items():
-            self._set_timer(timer, timed)
+        new_timers[_timer(name, wait.kind)] = timed
+        for timer, (awaited, start) in new_timers.items():
+            if awaited.has_timer:
+                self.step.set_timer(timer, awaited.ms, awaited.at, start)
         self.waits[name] = wait
 
-    def _set_timer(self, timer: str, awaited: Awaitable) -> None:
-        """Sets the timer of a sleep, of a timeout or of a scope, if it has one."""
-        if awaited.has_timer:
-            Protocol.set_timer(self.process, timer, awaited.ms, at=awaited.at)
-
     def _leave(
-        self, scope: Scope, error: BaseException | None, new_timers: dict[str, Awaitable]
+        self, scope: Scope, error: BaseException | None, new_timers: dict[str, Any]
     ) -> BaseException | None:
         """Ends a scope whose function has returned or raised `error`.
 

@@ -74,7 +74,7 @@ class Verdict:
     def proved(self) -> bool:
         """Whether every run within the bounds was searched, and none violates a requirement.
 
-        It is false for "proved only if", because a counterexample is then known. See `only_if`.
+        It is false for "proved only if", because nobody has declared what it needs. See `only_if`.
         It stays true for "termination only if processes take turns", because no consensus protocol
         terminates without such a condition.
         """
@@ -125,11 +125,12 @@ class Verdict:
         return list(self.json.get("assumptions", ()))
 
     @property
-    def only_if(self) -> list[dict[str, str]]:
+    def only_if(self) -> list[dict[str, Any]]:
         """The assumptions without which the proof fails.
 
         Each has the keys "assumes" (the assumption), "violated" (the requirement that fails without
-        it) and "reproduce" (the command that shows the counterexample).
+        it) and "reproduce" (the command that shows the counterexample). The last two are None for
+        the assumption that a database is serializable, which no search can drop.
         """
         return list(self.json.get("only_if", ()))
 

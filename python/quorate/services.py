@@ -1,7 +1,8 @@
 """Services that many designs need. Each is a few lines: copy one, or extend it, to change it.
 
-They promise no more than real services do through their usual clients. A design that may rely on
-more names it in `assumes`, and the verdict then lists it:
+Each makes a promise, which a clean verdict lists among its assumptions. Some real clients break it
+after a lost connection. A design that may rely on more names that in `assumes`, and the verdict
+then lists it too:
 
 - "definite-refusals": a `compare_and_set`, a conditional `put` or an `acquire` that is refused has
   had no effect.
@@ -54,6 +55,8 @@ class _Conditional(Service):
 class KeyValueStore(_Conditional):
     """A linearizable map with compare-and-set."""
 
+    _quorate_promise = "{} is linearizable, and compare_and_set succeeds only on the expected value"
+
     def start(self) -> None:
         self.data: dict[Any, Any] = {}
 
@@ -87,6 +90,8 @@ class ObjectStore(_Conditional):
     An object stands for its own ETag. So `if_match` accepts an old object again once the old
     content is back, as real stores do.
     """
+
+    _quorate_promise = "{} is linearizable for each key, and a put succeeds only on its condition"
 
     def start(self) -> None:
         self.objects: dict[str, Any] = {}
@@ -137,6 +142,8 @@ class Lease(_Conditional):
     this service, which may drift and pause like any other.
     """
 
+    _quorate_promise = "{} has one holder at a time, and ends after its duration"
+
     duration_ms = 100
 
     def start(self) -> None:
@@ -171,6 +178,8 @@ class FencedLease(Lease):
     The tokens grow without end, so bound the number of attempts.
     """
 
+    _quorate_promise = "{} has one holder at a time, ends after its duration, and its tokens grow"
+
     def start(self) -> None:
         super().start()
         self.token = 0
@@ -185,6 +194,7 @@ class FencedLease(Lease):
 class Queue(Service):
     """A queue that delivers each item at least once, in any order. Equal items count as one."""
 
+    _quorate_promise = "{} delivers an item again until that very item is acknowledged"
     _quorate_guarantees = MappingProxyType(
         {"ordered-delivery": "{} delivers in the order of the puts"}
     )
@@ -237,6 +247,7 @@ class ReceiptQueue(Service):
     which also keeps the states finite.
     """
 
+    _quorate_promise = "{} delivers an item again until it is acknowledged or a dead letter"
     _quorate_guarantees = Queue._quorate_guarantees
 
     max_deliveries = 3

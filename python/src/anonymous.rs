@@ -5,12 +5,11 @@
 use std::sync::Arc;
 
 use pyo3::prelude::*;
-use quorate::internal::REPEAT_REQUESTS;
 use quorate::kernel::Setup;
 use quorate::threshold::voting::AnonymousCode;
 use quorate::threshold::voting::machine::{Answer, Event, Machine, Pattern, Reply, Variable};
 
-use crate::declaration::EACH;
+use crate::declaration::is_of_model;
 use crate::session::{Session, announced};
 
 const STOPPED: &str = "the check was stopped";
@@ -61,7 +60,7 @@ pub(crate) fn anonymous_code(session: Arc<Session>, make: Py<PyAny>) -> Anonymou
     let machine = move |setup: &Setup, _, _| -> Result<Box<dyn Machine>, String> {
         let value_count = u8::try_from(setup.domain.size).map_err(|_| "it has too many values")?;
         let mut settings = setup.settings.clone();
-        settings.retain(|(key, _)| key != EACH.key && key != REPEAT_REQUESTS);
+        settings.retain(|(key, _)| !is_of_model(key));
 
         let made = session.call(|py| {
             let made = make.bind(py).call1((value_count, settings))?;

@@ -7,7 +7,7 @@
 
 use pyo3::prelude::*;
 use quorate::CodePoint;
-use quorate::internal::REPEAT_REQUESTS;
+use quorate::internal::{CALLS_FAIL, REPEAT_REQUESTS};
 use quorate::kernel::{
     Assumption, Bound as Resilience, Claim, Description, Faults, Footprint, Group, Inputs, Links,
     Parameter, Problem, Process, Timing,
@@ -29,6 +29,7 @@ pub(crate) struct Declaration {
     timing: String,
     links: String,
     fifo: bool,
+    delay_ticks: u64,
     /// Its `Clocks` as a text, if it declares some or reads its clock.
     clocks: Option<String>,
     promises: Vec<String>,
@@ -38,6 +39,11 @@ pub(crate) struct Declaration {
     assumes: Vec<usize>,
     /// What the class declares about its services, as clauses for the verdict.
     pub(crate) guarantees: Vec<String>,
+    /// Whether the class says that each call of its databases is one serializable transaction.
+    pub(crate) assumes_serializable: bool,
+    /// The replies by which a call fails, if the code has a handler for that. The last says that the
+    /// call may have had its effect.
+    pub(crate) failed_replies: Vec<Py<Frozen>>,
     /// Whether a request may outlast the step that receives it, so that a crash can interrupt it.
     has_waiting_requests: bool,
     /// Whether such a request is made again after the restart, unless the question says otherwise.
@@ -191,6 +197,11 @@ pub(crate) struct Property {
     pub(crate) evaluate: Py<PyAny>,
 }
 
+/// Returns true for a parameter that changes the model, and that no handler can read.
+pub(crate) fn is_of_model(key: &str) -> bool {
+    [EACH.key, REPEAT_REQUESTS, CALLS_FAIL].contains(&key)
+}
+
 impl Declaration {
     /// Returns the bit of an attribute in a footprint, as `_footprints.py` has it. The last bit
     /// stands for all attributes that have none of their own.
@@ -259,6 +270,10 @@ impl Declaration {
                 text: "whether a request that a crash leaves unfinished is made again",
             });
         }
+        if !self.failed_replies.is_empty() {
+            let text = "whether a call of a service may raise ConnectionError";
+            parameters.push(Parameter { key: CALLS_FAIL, values: &["0", "1"], text });
+        }
         for (key, default, text) in &self.replay_settings {
             let values = vec![leak(default)].leak();
             parameters.push(Parameter { key: leak(key), values, text: leak(text) });
@@ -271,7 +286,7 @@ impl Declaration {
         let mut ranges = Vec::new();
         for parameter in parameters {
             // Nobody claims that a class is right for both values of a rule of the model.
-            if parameter.key == REPEAT_REQUESTS {
+            if [REPEAT_REQUESTS, CALLS_FAIL].contains(&parameter.key) {
                 continue;
             }
 
@@ -337,6 +352,7 @@ impl Declaration {
             links: Links::from_word(&self.links).unwrap_or(usual.links),
             duplicates: self.links != "tcp",
             fifo: self.fifo,
+            delay_ticks: self.delay_ticks,
             clocks: self.clocks.as_ref().map(|text| text.parse().expect("`Clocks` checks itself")),
             queues_self_messages: self.queue_self_messages,
             optional_requests: self.optional_requests,

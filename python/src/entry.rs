@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate::CatalogueEntry;
-use quorate::internal::{OwnBounds, REPEAT_REQUESTS};
+use quorate::internal::{CALLS_FAIL, Databases, OwnBounds, REPEAT_REQUESTS};
 use quorate::kernel::{Problem, Requirement, Setup, Value};
 use quorate::problems::{
     AtomicCommitment, Consensus, CoordinatedAttack, FailureDetection, Generals,
@@ -20,7 +20,7 @@ use quorate::problems::{
 
 use crate::anonymous::anonymous_code;
 use crate::automaton::symbolic_code;
-use crate::declaration::{Declaration, EACH, Point, Property};
+use crate::declaration::{Declaration, EACH, Point, Property, is_of_model};
 use crate::problems::PythonProblem;
 use crate::rounds::RoundsConfig;
 use crate::sequential::Object;
@@ -81,17 +81,18 @@ fn configure<C: Send + Sync + 'static>(
         setup.check_known(parameters)?;
         let model = model_of(&declaration, setup)?;
         let mut settings = setup.settings.clone();
-        settings.retain(|(key, _)| key != EACH.key && key != REPEAT_REQUESTS);
+        settings.retain(|(key, _)| !is_of_model(key));
 
         // The key is all that the driver is told. So setups with equal keys have the same steps,
-        // and can share one table.
+        // and can share one table, which also says whether calls fail.
         let key = (setup.group.n, setup.group.f, setup.domain.size, setup.rounds, settings, model);
-        if let Some((_, config)) = lock(&configured).iter().find(|(known, _)| *known == key) {
+        let whole_key = (key.clone(), setup.number(CALLS_FAIL, 0, 0, 1)?);
+        if let Some((_, config)) = lock(&configured).iter().find(|(known, _)| *known == whole_key) {
             return Ok(ByAddress::clone(config));
         }
 
         let made = session.call(|py| {
-            let driver = declaration.driver.bind(py).call1(key.clone())?;
+            let driver = declaration.driver.bind(py).call1(key)?;
             let audit_interval = driver.getattr("reuse_audit_interval")?.extract()?;
             Ok((driver.getattr("rounds")?.extract()?, audit_interval, driver.unbind()))
         });
@@ -105,7 +106,7 @@ fn configure<C: Send + Sync + 'static>(
         );
 
         let config = ByAddress(Arc::new(finish(table, rounds)));
-        lock(&configured).push((key, config.clone()));
+        lock(&configured).push((whole_key, config.clone()));
         Ok(config)
     }
 }
@@ -159,6 +160,7 @@ pub(crate) fn entry(
     let extract: Option<Py<PyAny>> = subject.getattr("automaton")?.extract()?;
     let anonymous: Option<Py<PyAny>> = subject.getattr("anonymous")?.extract()?;
     let bounds_met = subject.getattr("bounds_met")?.unbind();
+    let sqlite_roles = subject.getattr("sqlite_roles")?.unbind();
     let declaration: Arc<Declaration> = Arc::new(subject.extract()?);
     let subject = Subject { session: Arc::clone(session), declaration: Arc::clone(&declaration) };
 
@@ -193,6 +195,13 @@ pub(crate) fn entry(
             let phrases = Python::attach(|py| bounds_met.call0(py)?.extract(py));
             phrases.expect("`Subject.bounds_met` only sorts some strings")
         })));
+        entry.databases = Some(Databases {
+            roles: Arc::new(move || {
+                let names = Python::attach(|py| sqlite_roles.call0(py)?.extract(py));
+                names.expect("`Subject.sqlite_roles` only sorts some strings")
+            }),
+            are_declared_serializable: declaration.assumes_serializable,
+        });
     }
     entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));

@@ -20,6 +20,7 @@ mod codec;
 mod confinement;
 mod declaration;
 mod entry;
+mod failed_calls;
 mod failure;
 mod functions;
 mod instants;

@@ -96,11 +96,9 @@ impl Property {
             (_, why_not) => Err(leak(why_not)),
         };
 
-        let nonmembers: u16 = role_sizes.iter().sum();
         let results = Results::default();
         let truth = move |state: &State<'_, Attributes<Q>>, who| {
-            // The engines count the processes of roles, but the n of the class does not.
-            let group = Group { n: state.group().n - nonmembers, ..state.group() };
+            let group = state.group();
             let view = self.view(state, who, group.n, &role_sizes);
             let settings = state.settings().to_vec();
             let key = Key { group, settings, who, view, answers: Vec::new() };
@@ -190,7 +188,7 @@ impl Property {
         role_sizes: &[u16],
     ) -> Tree {
         // A predicate has no way to a process that it is not given, so that is left out.
-        let mut processes = Vec::with_capacity(state.group().size());
+        let mut processes = Vec::new();
         let sizes = std::iter::once(&members).chain(role_sizes);
         for (&size, &sees_role) in sizes.zip(&self.sees_roles) {
             for _ in 0..size {

@@ -16,12 +16,13 @@ use std::sync::atomic::Ordering;
 use quorate::internal::ROUND_BEYOND_BOUNDS;
 use quorate::kernel::{
     Action, Ballot, ByzantineContext, Context, Domain, Fairness, Figure, Footprint, Group, Lemma,
-    LieSpace, Process, Protocol, Request, Setup, Snapshot, Value, Variable, engine,
+    LieSpace, Process, Protocol, Request, Setup, Snapshot, TimerStart, Value, Variable, engine,
 };
 use quorate::trace::drawing::CODE;
 
 use crate::call::{Call, Handler};
 use crate::declaration::{Declaration, Property};
+use crate::failed_calls;
 use crate::instants::{answer, comparison_of, reading_of, result_of};
 use crate::problems::{PythonProblem, process};
 use crate::state::{Attributes, Disk};
@@ -196,23 +197,43 @@ fn step_with_draws<Q: PythonProblem>(
 /// Gives the engine one effect: its name and its operands, as `_api.py` has recorded them.
 fn apply_effect<Q: PythonProblem>(effect: &[Tree], cx: &mut Context<'_, Attributes<Q>>) {
     match (effect[0].text(), &effect[1..]) {
-        ("send", [to, message]) => cx.send(process(to), message.clone()),
+        ("send", [to, message]) => {
+            let message = failed_calls::as_sent(message, cx);
+            cx.send(process(to), message);
+        }
         ("broadcast", [message]) => cx.broadcast(message.clone()),
         ("output", [output]) => cx.output(Q::output(output)),
-        // Names that are equal in Python, such as p0 and 0, are one timer.
-        ("set_timer", [name, Tree::Int(ticks)]) => {
-            cx.set_timer(name.with_plain_ints(), *ticks as u64);
+        ("set_timer", [name, Tree::Int(ticks), start @ ..]) => {
+            set_timer(name, *ticks as u64, start, cx);
         }
-        ("set_timer_between", [name, Tree::Int(min_ms), Tree::Int(max_ms)]) => {
-            let durations = *min_ms as u64..=*max_ms as u64;
-            cx.set_timer_between(name.with_plain_ints(), durations, TICKS_PER_MS);
+        ("set_timer_between", [name, Tree::Int(min_ms), Tree::Int(max_ms), start @ ..]) => {
+            let ticks = cx.choose_duration(*min_ms as u64..=*max_ms as u64, TICKS_PER_MS);
+            set_timer(name, ticks, start, cx);
         }
-        ("set_timer_at", [name, Tree::Instant(variable, ticks)]) => {
-            cx.set_timer_at(name.with_plain_ints(), engine::instant(*variable, *ticks));
+        ("set_timer_at", [name, Tree::Instant(variable, ticks), start @ ..]) => {
+            let ticks = cx.ticks_until(engine::instant(*variable, *ticks));
+            set_timer(name, ticks, start, cx);
         }
         ("cancel_timer", [name]) => cx.cancel_timer(name.with_plain_ints()),
         _ => unreachable!("the package has no other effects"),
     }
+}
+
+/// Sets a timer. In a model with clocks, `start` says where the handler has set it.
+fn set_timer<Q: PythonProblem>(
+    name: &Tree,
+    ticks: u64,
+    start: &[Tree],
+    cx: &mut Context<'_, Attributes<Q>>,
+) {
+    // Names that are equal in Python, such as p0 and 0, are one timer.
+    let name = name.with_plain_ints();
+    let &[Tree::Int(sends), Tree::Int(outputs), Tree::Int(readings), Tree::Int(rank)] = start
+    else {
+        return cx.set_timer(name, ticks);
+    };
+    let (sends, outputs, readings) = (sends as usize, outputs as usize, Some(readings as usize));
+    cx.set_timer_from(name, ticks, TimerStart { sends, outputs, readings, rank: rank as usize });
 }
 
 /// Runs a handler and applies its effects. Returns the volatile state afterwards.
@@ -288,6 +309,9 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
     }
 
     fn on_message(&mut self, from: Process, message: Tree, cx: &mut Context<'_, Self>) {
+        if failed_calls::fails_unserved(from, &message, cx) {
+            return;
+        }
         *self = handle(Handler::Message, vec![Tree::Process(from), message], self, cx);
     }
 

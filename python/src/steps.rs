@@ -21,6 +21,7 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::types::PyTuple;
 use quorate::Exception;
+use quorate::internal::CALLS_FAIL;
 use quorate::kernel::{Domain, EntryUse, Group, LieSpace, Process, Setup, SigningKey, Value};
 use rustc_hash::FxHashMap;
 
@@ -149,6 +150,8 @@ pub(crate) struct StepTable {
     pub(crate) domain: Domain,
     /// The option `rounds`.
     pub(crate) rounds_bound: Option<u16>,
+    /// Whether a call of a service may fail.
+    pub(crate) fails_calls: bool,
     /// The parameters that are set.
     pub(crate) settings: Vec<(String, String)>,
     /// The `Driver` of `_driver.py` that runs the handlers.
@@ -174,6 +177,7 @@ impl StepTable {
             group: setup.group,
             domain: setup.domain,
             rounds_bound: setup.rounds,
+            fails_calls: setup.number(CALLS_FAIL, 0, 0, 1) == Ok(1),
             settings: setup.settings.clone(),
             driver,
             index: Mutex::default(),

@@ -209,6 +209,43 @@ def test_a_strongly_fair_action_is_taken_if_it_is_enabled_again_and_again(fair, 
     assert q.check(Door, n=1).outcome == outcome
 
 
+@pytest.mark.parametrize(
+    ("fair", "jobs", "outcome"),
+    [(True, 3, "proved"), ("strong", 3, "proved"), (False, 3, "violated"), (True, 2, "violated")],
+)
+def test_a_choice_that_changes_nothing_does_not_take_a_fair_action(fair, jobs, outcome):
+    class Jobs(q.Protocol, n=1, f=0):
+        def start(self):
+            self.is_done = [False] * 3
+
+        @q.action(fair=fair)
+        def finish(self):
+            job = self.any_of(range(jobs))
+            if self.any_of([False, True]):
+                self.is_done[job] = True
+
+        def eventually_always_all_done(self):
+            return all(self.is_done)
+
+    assert q.check(Jobs).outcome == outcome
+
+
+def test_a_fair_action_may_always_choose_an_effect_that_does_not_help():
+    class Dithering(q.Protocol, n=1, f=0):
+        is_done = is_left = False
+
+        @q.action(fair=True)
+        def work(self):
+            choice = self.any_of(["nothing", "dither", "finish"])
+            self.is_left ^= choice == "dither"
+            self.is_done |= choice == "finish"
+
+        def eventually_always_done(self):
+            return self.is_done
+
+    assert q.check(Dithering).violated == ["done"]
+
+
 def test_what_never_ran_is_named(write):
     file = write(
         """

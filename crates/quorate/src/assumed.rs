@@ -58,6 +58,8 @@ pub enum Assumed {
     /// A correct process is in the end not suspected in the rounds that it leads, and a message
     /// waits until its receiver is in its round.
     StrongDetector,
+    /// Each call of this role, which keeps its data in SQLite, is one serializable transaction.
+    Serializable { role: String, is_declared: bool },
     /// What the services of a design guarantee, in their own words.
     Guarantee(String),
 }
@@ -67,6 +69,47 @@ impl Assumed {
     /// terminates in every run (Fischer, Lynch, Paterson 1985).
     pub fn is_condition_of_termination(&self) -> bool {
         matches!(self, Self::Turns | Self::StrongDetector)
+    }
+
+    /// Returns true for an assumption that nobody has declared, and that is known to be false where
+    /// such code usually runs. No search can drop it, so no counterexample is known.
+    pub fn is_usually_false(&self) -> bool {
+        matches!(self, Self::Serializable { is_declared: false, .. })
+    }
+
+    /// Returns true if the assumption can change the reader's decision, so that even the shortest
+    /// verdict spells it out. `undeclared` has the rules that the user may not know of.
+    pub(crate) fn is_always_shown(&self, undeclared: &[Assumption]) -> bool {
+        match self {
+            // The first is a part of the question, and the first line has the second.
+            Self::Rule(Assumption::AllRequests | Assumption::RandomChoices) => false,
+            // Its test has found no counterexample, but has not shown that there is none.
+            Self::Rule(rule) => undeclared.contains(rule),
+
+            // Each of these is about the user's world, where it may well be false.
+            Self::RoleNeverFails { .. }
+            | Self::RoleNeverRestarts { .. }
+            | Self::Delays { .. }
+            | Self::ExactClocks
+            | Self::Turns
+            | Self::StrongDetector
+            | Self::Serializable { .. }
+            | Self::Guarantee(_) => true,
+
+            // The protocol declares these of its own code.
+            Self::DeclaredMonotone
+            | Self::DeclaredSymmetry
+            | Self::IndependentSenders
+            | Self::DeclaredFairness => false,
+
+            // These say what liveness means in the model, which the verdict names.
+            Self::NoDeadlockBehindTimers
+            | Self::MessagesBeforeTimers
+            | Self::TimerRatio(_)
+            | Self::WeakFairness
+            | Self::StrongFairness
+            | Self::FairLoss => false,
+        }
     }
 
     /// Returns the name of the assumption in JSON, such as `exact-clocks`.
@@ -81,6 +124,10 @@ impl Assumed {
             Self::Rule(Assumption::NoPauses) => "no-pauses",
             Self::Rule(Assumption::NoDrift) => "no-drift",
             Self::Rule(Assumption::NoRepeatedRequests) => "no-repeated-requests",
+            Self::Rule(Assumption::DistinctReadings) => "distinct-readings",
+            Self::Rule(Assumption::NoClockJumps) => "no-clock-jumps",
+            Self::Rule(Assumption::BootTogether) => "boot-together",
+            Self::Rule(Assumption::NoFailedCalls) => "no-failed-calls",
             Self::RoleNeverFails { .. } => "role-never-fails",
             Self::RoleNeverRestarts { .. } => "role-never-restarts",
             Self::DeclaredMonotone => "declared-monotone",
@@ -97,6 +144,7 @@ impl Assumed {
             Self::FairLoss => "fair-loss",
             Self::Turns => "turns",
             Self::StrongDetector => "strong-detector",
+            Self::Serializable { .. } => "serializable",
             Self::Guarantee(_) => "guarantee",
         }
     }
@@ -149,6 +197,9 @@ impl Display for Assumed {
                 "in the end some correct process is no longer suspected, and a message waits until \
                  its receiver is in its round",
             ),
+            Self::Serializable { role, .. } => {
+                write!(out, "each call of {role} is one serializable transaction")
+            }
             Self::Guarantee(text) => out.write_str(text),
         }
     }
@@ -180,4 +231,50 @@ pub enum Unbounded {
     /// Any number of ballots. The protocol gives its word for them, such as `terms`.
     #[display("{_0}")]
     Ballots(&'static str),
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_about_the_world_is_always_shown_and_what_defines_the_question_is_not() {
+        let (names, role) = (String::from("store"), String::from("db"));
+        let shown = [
+            Assumed::RoleNeverFails { names: names.clone(), is_single: true },
+            Assumed::RoleNeverRestarts { names, is_single: true },
+            Assumed::Delays { least_ticks: 0, most_ticks: 10_000, after_gst: false },
+            Assumed::ExactClocks,
+            Assumed::Turns,
+            Assumed::StrongDetector,
+            Assumed::Serializable { role, is_declared: true },
+            Assumed::Guarantee("store is linearizable".into()),
+        ];
+        let folded = [
+            Assumed::DeclaredMonotone,
+            Assumed::DeclaredSymmetry,
+            Assumed::IndependentSenders,
+            Assumed::NoDeadlockBehindTimers,
+            Assumed::MessagesBeforeTimers,
+            Assumed::TimerRatio(2),
+            Assumed::WeakFairness,
+            Assumed::StrongFairness,
+            Assumed::DeclaredFairness,
+            Assumed::FairLoss,
+        ];
+
+        assert!(shown.iter().all(|assumed| assumed.is_always_shown(&[])));
+        assert!(!folded.iter().any(|assumed| assumed.is_always_shown(&Assumption::ALL)));
+    }
+
+    #[test]
+    fn a_rule_is_always_shown_unless_it_is_declared() {
+        for rule in Assumption::ALL {
+            let is_named_elsewhere =
+                matches!(rule, Assumption::AllRequests | Assumption::RandomChoices);
+
+            assert_eq!(Assumed::Rule(rule).is_always_shown(&[rule]), !is_named_elsewhere);
+            assert!(!Assumed::Rule(rule).is_always_shown(&[]));
+        }
+    }
 }

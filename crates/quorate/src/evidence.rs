@@ -21,6 +21,7 @@ use std::sync::Arc;
 use quorate_catalogue::coverage::Covered;
 use quorate_checker::StopReason;
 use quorate_checker::network::{BallotFindings, BoundsHit, Durations, SearchFindings, Termination};
+use quorate_clocks::ClockUse;
 use quorate_kernel::Assumption;
 use quorate_threshold::theorem::Sizes;
 use quorate_trace::text::{grouped, plural};
@@ -54,6 +55,8 @@ pub(crate) struct Evidence {
     pub(crate) example: Option<Arc<Run>>,
     /// What the runs have exercised, if that was recorded.
     pub(crate) covered: Option<Covered>,
+    /// What the runs have done with time, if the search had clocks.
+    pub(crate) clock_use: ClockUse,
     /// What has become of a proof without a rule of the model.
     pub(crate) assumption_test: Option<AssumptionTest>,
     /// Whether no run was found for something that the protocol says can happen. A proof may then
@@ -391,6 +394,7 @@ impl Evidence {
             saturation: None,
             example: None,
             covered: None,
+            clock_use: ClockUse::default(),
             assumption_test: None,
             misses_reachable_state: false,
             ballot_obstacle: None,

@@ -88,12 +88,12 @@ mod work;
 /// interface, and may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use quorate_catalogue::OwnBounds;
+    pub use quorate_catalogue::{Databases, OwnBounds};
     pub use quorate_checker::network::ROUND_BEYOND_BOUNDS;
 
     pub use crate::ask::{ask_unwatched, judge_observed};
     pub use crate::engine::{NetworkRunner, RoundsRunner, erase_inputs};
-    pub use crate::experiment::REPEAT_REQUESTS;
+    pub use crate::experiment::{CALLS_FAIL, REPEAT_REQUESTS};
     pub use crate::resources::Resources;
 }
 

@@ -55,5 +55,9 @@ pub(crate) fn assumed(assumption: Assumption) -> &'static str {
         Assumption::NoPauses => "no process pauses",
         Assumption::NoDrift => "no clock drifts",
         Assumption::NoRepeatedRequests => "an unfinished request is not made again",
+        Assumption::DistinctReadings => "two readings of a clock never coincide",
+        Assumption::NoClockJumps => "no clock is set back",
+        Assumption::BootTogether => "all processes boot together",
+        Assumption::NoFailedCalls => "no call fails",
     }
 }

@@ -311,7 +311,7 @@ impl<P: Protocol> Subject<P, P::Problem> {
     ) -> Self {
         let reads = Reads { volatile_state: false, ..Reads::default() };
         let truth = move |state: &State<'_, P>, _| {
-            let disks = state.group().processes().filter_map(|who| Some((who, state.stable(who)?)));
+            let disks = state.everybody().filter_map(|who| Some((who, state.stable(who)?)));
             Truth::of(holds(&Vec::from_iter(disks)), "it is false")
         };
         self.with(StateProperty::new(name, Modality::Always, reads, truth))

@@ -25,6 +25,7 @@ pub use capabilities::Capabilities;
 pub use configured_protocol::ConfiguredProtocol;
 pub use proposal_workload::{ProposalSource, ProposalWorkload, requests};
 pub use registry::{
-    Catalogue, CatalogueEntry, CodePoint, ConfigureFn, OwnBounds, ProtocolFactories, RunnerFactory,
+    Catalogue, CatalogueEntry, CodePoint, ConfigureFn, Databases, OwnBounds, ProtocolFactories,
+    RunnerFactory,
 };
 pub use rounds::{ConfiguredRounds, run};

@@ -65,9 +65,11 @@ pub struct CatalogueEntry {
     pub properties: Vec<StateProperty>,
     /// The points of the protocol's code whose coverage an interpreter reports, by their numbers.
     pub code_points: Arc<[CodePoint]>,
-    /// What the protocol declares about the services that it calls, beyond what real ones promise.
-    /// Each is a clause, which a clean verdict lists among its assumptions.
+    /// What the protocol relies on in the services that it calls, and in its interpreter. Each is a
+    /// clause, which a clean verdict lists among its assumptions.
     pub guarantees: Arc<[String]>,
+    /// The SQL databases that its runs use, if they may use any.
+    pub databases: Option<Databases>,
     /// For a protocol whose own code bounds its runs: which of those bounds the runs have met.
     pub own_bounds: Option<OwnBounds>,
     /// What the protocol's code can do, and how far it is trusted.
@@ -82,6 +84,22 @@ pub struct OwnBounds(pub Arc<dyn Fn() -> Vec<String> + Send + Sync>);
 impl std::fmt::Debug for OwnBounds {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str("OwnBounds")
+    }
+}
+
+/// The roles that keep their data in SQLite. Each call of one is a serializable transaction, which
+/// the database that it stands for may not give.
+#[derive(Clone)]
+pub struct Databases {
+    /// A function that returns the names of the roles that have opened a database so far.
+    pub roles: Arc<dyn Fn() -> Vec<String> + Send + Sync>,
+    /// Whether the protocol declares that its real database is serializable too.
+    pub are_declared_serializable: bool,
+}
+
+impl std::fmt::Debug for Databases {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("Databases")
     }
 }
 
@@ -173,6 +191,7 @@ impl CatalogueEntry {
             properties: Vec::new(),
             code_points: Arc::default(),
             guarantees: Arc::default(),
+            databases: None,
             own_bounds: None,
             capabilities: Capabilities::USER,
         }

@@ -10,7 +10,8 @@ use std::rc::Rc;
 
 use quorate_kernel::{ClockReading, Instant, Process, TimeBound, engine};
 
-use crate::state::{Refusal, Site, Stamp, Variable};
+use crate::state::{NOW, Refusal, Site, Stamp, Variable};
+use crate::timers::MovedTimer;
 use crate::zone::{OpenZone, Time};
 
 /// The most decisions in one step, and the most readings of the clock among them.
@@ -56,7 +57,7 @@ pub(crate) enum Cause {
     /// Only the last step of its process.
     Idle,
     Timer(Stamp),
-    /// A request that has arrived at this time, or a first boot that has begun then.
+    /// A request that has arrived at this time, or a first boot that is due from then on.
     Request(Variable),
     /// A message that was sent at this time, and takes at least so many ticks.
     Message(Variable, u64),
@@ -72,9 +73,14 @@ pub(crate) struct Branch {
     pub(crate) idle: Option<Variable>,
     /// The value of each slot, from slot 1 on.
     pub(crate) slots: Vec<Stamp>,
+    /// The moment of each reading of the clock.
     pub(crate) readings: Vec<Variable>,
-    /// How many of those, from the first on, may lie before the end of the step.
+    /// If clocks have a resolution, the last tick of the clock before each of those moments.
+    pub(crate) rounded_readings: Vec<Variable>,
+    /// How many of the readings, from the first on, may lie before the end of the step.
     pub(crate) past_readings: usize,
+    /// The timers that a pause may part from the other effects of the step, in their order.
+    pub(crate) moved_timers: Vec<MovedTimer>,
     /// The answers to comparisons. The first stamp is at most the second, or below it if the flag
     /// is set.
     pub(crate) guards: Vec<(Stamp, Stamp, bool)>,
@@ -99,7 +105,9 @@ impl Branch {
             idle,
             slots,
             readings,
+            rounded_readings: Vec::new(),
             past_readings: 0,
+            moved_timers: Vec::new(),
             guards,
             choices,
             results,
@@ -135,10 +143,25 @@ impl Branch {
             Decision::IsBefore(a, b) => {
                 let (a, b) = (self.value(a), self.value(b));
                 let guard = if result == 1 { (a, b, true) } else { (b, a, false) };
-                self.guards.push(guard);
-                self.zone.precedes(time, guard.0, guard.1, guard.2)
+                self.require(time, guard)
             }
         }
+    }
+
+    /// Adds a guard. Returns false if no time is left.
+    pub(crate) fn require(&mut self, time: &Time, guard: (Stamp, Stamp, bool)) -> bool {
+        let (mut a, mut b, mut is_strict) = guard;
+
+        // Two rounded readings differ by a multiple of the resolution. Without this, a reading
+        // could seem to lag behind an earlier one.
+        let are_read = [a, b].iter().all(|stamp| self.zone.site(stamp.variable).is_reading());
+        if time.model.resolution_ticks > 0 && are_read {
+            let most = b.ticks.saturating_sub(a.ticks).saturating_sub(is_strict.into());
+            (a.ticks, b.ticks, is_strict) = (0, time.model.reading_at(most), false);
+        }
+
+        self.guards.push((a, b, is_strict));
+        self.zone.precedes(time, a, b, is_strict)
     }
 
     /// Adds a reading of the clock.
@@ -161,19 +184,47 @@ impl Branch {
 
         let variable = if may_pause { self.zone.add_past(time, site) } else { self.zone.add(site) };
         let previous = self.readings.last().copied();
-        self.slots.push(Stamp::at(variable));
         self.readings.push(variable);
-        if !may_pause {
-            return true;
+        let value = self.rounded(time, variable);
+        self.slots.push(Stamp::at(value));
+        !may_pause || self.place_within_step(time, variable, previous)
+    }
+
+    /// Returns the variable whose value a handler reads at a moment.
+    fn rounded(&mut self, time: &Time, moment: Variable) -> Variable {
+        let resolution = time.model.resolution_ticks as i64;
+        if resolution == 0 {
+            return moment;
         }
 
-        if let Some(earlier) = previous.or(self.idle) {
-            self.zone.within(time, (variable, earlier), 0, false);
+        let variable = self.zone.add_unknown(time, self.zone.site(moment));
+        let next_tick = Stamp { variable, ticks: resolution };
+        let is_possible = self.zone.precedes(time, Stamp::at(variable), Stamp::at(moment), false)
+            && self.zone.precedes(time, Stamp::at(moment), next_tick, true);
+        debug_assert!(is_possible, "each moment has a last tick");
+        self.rounded_readings.push(variable);
+        variable
+    }
+
+    /// Requires that a variable lies after the `previous` one of this step, or else after the cause
+    /// of the step and the last step of its process. It is at most one pause old.
+    pub(crate) fn place_within_step(
+        &mut self,
+        time: &Time,
+        variable: Variable,
+        previous: Option<Variable>,
+    ) -> bool {
+        if let Some(pause) = time.model.pause.ticks()
+            && !self.zone.keep_age(time, (self.process, NOW), variable, pause)
+        {
+            return false;
         }
-        if let Some(pause) = time.model.pause.ticks() {
-            self.zone.keep_age(time, self.process, variable, pause);
+
+        if let Some(previous) = previous {
+            return self.zone.precedes(time, Stamp::at(previous), Stamp::at(variable), false);
         }
-        previous.is_some() || self.begin_by(time, variable)
+        self.idle.is_none_or(|idle| self.zone.within(time, (variable, idle), 0, false))
+            && self.begin_by(time, variable)
     }
 }
 

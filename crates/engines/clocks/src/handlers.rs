@@ -14,7 +14,7 @@ use quorate_kernel::any::{
 use quorate_kernel::engine::{self, HandlerEvent, Step};
 use quorate_kernel::{
     Annotations, ClockReading, Effects, Instant, Observation, Observations, Problem, Process,
-    ProcessSet, Protocol, Randomness, Renamed, Renaming, RunEnd, Stable, TimerCommand,
+    ProcessSet, Protocol, Randomness, Renamed, Renaming, RunEnd, Stable, TimerCommand, TimerStart,
 };
 use quorate_simulator::TypeErasedInstance;
 use quorate_simulator::semantics::MidStepCrash;
@@ -24,10 +24,10 @@ use crate::decisions::{Branch, Decision, SharedRecorder, Tree, slot_of, with_ans
 use crate::state::{Datum, Refusal, Stamp};
 use crate::zone::Time;
 
-/// The slot of the end of a step, at which its timers are set.
-const END_SLOT: Stamp = Stamp { variable: 1, ticks: 0 };
+/// The slot of the end of a step, at which its messages leave.
+pub(crate) const END_SLOT: Stamp = Stamp { variable: 1, ticks: 0 };
 
-/// A duration from here on stands for a deadline, and counts the deadlines of its handler.
+/// A duration from here on stands for a deadline, and counts the deadlines of its step.
 const FIRST_DEADLINE: u64 = 1 << 62;
 
 /// The most receivers of one handler, each subset of which a crash can reach.
@@ -52,8 +52,28 @@ pub(crate) enum TimerChange {
     Cancel,
     /// An action is enabled.
     Enable,
+    Set(Deadline, Order),
+}
+
+/// When a timer is due, by the clock of its process.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Deadline {
+    /// So many ticks after it is set.
     After(u64),
     At(Stamp),
+}
+
+/// Where the setting of a timer stands among the other things that its step does.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Order {
+    /// The number of readings of the clock before it.
+    pub(crate) readings: usize,
+    /// Whether it follows an output, or a message to another process.
+    pub(crate) follows_effect: bool,
+    /// Whether a message to another process follows it.
+    pub(crate) precedes_send: bool,
+    /// Orders the timers of a step by when they are set. An interpreter may list them otherwise.
+    pub(crate) rank: (usize, usize),
 }
 
 /// The result of a step. The variables of its stamps are slots.
@@ -215,6 +235,13 @@ struct Environment<'r> {
     recorder: &'r SharedRecorder,
     time: &'r Time,
     deadlines: Vec<Stamp>,
+    /// The timers that the step has set. The duration of each is replaced by its index here.
+    timers: Vec<(Deadline, Order)>,
+    /// Where the running handler has set each of its timers, which are the last of those.
+    starts: Vec<TimerStart>,
+    /// The readings of the clock in this step, and those before the running handler.
+    readings: usize,
+    earlier_readings: usize,
     /// Whether an earlier handler of this step has sent a message to another process.
     has_sent: bool,
     /// Whether one has made an output.
@@ -224,6 +251,23 @@ struct Environment<'r> {
 impl Environment<'_> {
     fn decide(&self, decision: Decision) -> u32 {
         self.recorder.borrow_mut().decide(decision)
+    }
+
+    /// Notes which of the messages of a handler come before each timer, and which after it.
+    fn end_handler(&mut self, who: Process, sends: &[(Process, AnyMessage)]) {
+        let leave = |sends: &[(Process, AnyMessage)]| sends.iter().any(|(to, _)| *to != who);
+        let first = self.timers.len() - self.starts.len();
+        let (earlier, latest) = self.timers.split_at_mut(first);
+
+        for (_, order) in earlier {
+            order.precedes_send |= leave(sends);
+        }
+        for ((_, order), start) in latest.iter_mut().zip(self.starts.drain(..)) {
+            let (before, after) = sends.split_at(start.sends.min(sends.len()));
+            order.follows_effect |= leave(before);
+            order.precedes_send = leave(after);
+        }
+        self.earlier_readings = self.readings;
     }
 }
 
@@ -240,6 +284,7 @@ impl Randomness for Environment<'_> {
     fn read_clock(&mut self, mut reading: ClockReading) -> Option<Instant> {
         reading.is_after_send |= self.has_sent;
         reading.is_after_output |= self.has_output;
+        self.readings += 1;
         Some(self.recorder.borrow_mut().read_clock(reading))
     }
 
@@ -252,6 +297,23 @@ impl Randomness for Environment<'_> {
         }
         self.deadlines.push(deadline);
         Some(FIRST_DEADLINE + self.deadlines.len() as u64 - 1)
+    }
+
+    fn start_timer(&mut self, ticks: u64, start: TimerStart) -> u64 {
+        let index = ticks.checked_sub(FIRST_DEADLINE);
+        let instant = index.and_then(|index| self.deadlines.get(index as usize));
+        let deadline = instant.map_or(Deadline::After(ticks), |at| Deadline::At(*at));
+
+        let readings = start.readings.map_or(self.readings, |count| self.earlier_readings + count);
+        let order = Order {
+            readings: readings.min(self.readings),
+            follows_effect: self.has_sent || self.has_output || start.outputs > 0,
+            precedes_send: false,
+            rank: (self.timers.len() - self.starts.len(), start.rank),
+        };
+        self.starts.push(start);
+        self.timers.push((deadline, order));
+        self.timers.len() as u64 - 1
     }
 }
 
@@ -334,6 +396,10 @@ impl Code<'_> {
             recorder,
             time: &time,
             deadlines: Vec::new(),
+            timers: Vec::new(),
+            starts: Vec::new(),
+            readings: 0,
+            earlier_readings: 0,
             has_sent: false,
             has_output: false,
         };
@@ -367,7 +433,7 @@ impl Code<'_> {
             };
             running.observed.step = Some(step.projected(who, config));
         }
-        Outcome { fired_rules, ..self.outcome(running, &environment.deadlines) }
+        Outcome { fired_rules, ..self.outcome(running, &environment.timers) }
     }
 
     /// Runs one handler, which a crash may cut short. Returns true if it has printed an instant.
@@ -395,6 +461,7 @@ impl Code<'_> {
         let outputs_before = Vec::from_iter(released.outputs_before_sends());
         let sends = Vec::from_iter(released.sends());
         let outputs = Vec::from_iter(released.outputs());
+        environment.end_handler(who, &sends);
         let receivers =
             ProcessSet::from_iter(sends.iter().map(|(to, _)| *to).filter(|to| *to != who));
 
@@ -436,7 +503,7 @@ impl Code<'_> {
     }
 
     /// Interns the data of a finished step.
-    fn outcome(&mut self, running: Running, deadlines: &[Stamp]) -> Outcome {
+    fn outcome(&mut self, running: Running, timers: &[(Deadline, Order)]) -> Outcome {
         let mut outcome = Outcome {
             is_up: running.state.is_some(),
             round: running.state.as_ref().map_or(0, engine::round_of),
@@ -455,10 +522,9 @@ impl Code<'_> {
                 TimerCommand::Set(timer, _) if AnyProtocol::as_action(&timer).is_some() => {
                     (timer, TimerChange::Enable)
                 }
-                TimerCommand::Set(timer, ticks) => {
-                    let index = ticks.checked_sub(FIRST_DEADLINE);
-                    let deadline = index.and_then(|index| deadlines.get(index as usize));
-                    (timer, deadline.map_or(TimerChange::After(ticks), |at| TimerChange::At(*at)))
+                TimerCommand::Set(timer, index) => {
+                    let (deadline, order) = timers[index as usize];
+                    (timer, TimerChange::Set(deadline, order))
                 }
             };
             outcome.timers.push((self.name(timer), change));

@@ -7,17 +7,22 @@
 //!
 //! - `state` has the global states, and `zone` their times.
 //! - `handlers` runs the code of the protocol, once for each way through its `decisions`.
-//! - `successors` applies the results to a state, and `search` visits all states.
-//! - `schedule` turns a path into a run with real times, with the help of `simplex`.
+//! - `successors` applies the results to a state, `timers` finds the deadlines of its new timers,
+//!   and `search` visits all states.
+//! - `constraints` says what the times of a path must satisfy, `solution` finds such times with the
+//!   help of `simplex`, and `schedule` writes the run down.
 
+mod constraints;
 mod decisions;
 mod handlers;
 mod schedule;
 mod search;
 mod simplex;
+mod solution;
 mod state;
 mod successors;
+mod timers;
 mod zone;
 
 pub use search::{Ending, Findings, Options, search};
-pub use state::{Bounds, Place, Refusal};
+pub use state::{Bounds, ClockUse, Place, Refusal};

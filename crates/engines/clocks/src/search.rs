@@ -10,8 +10,9 @@ use quorate_kernel::Value;
 use quorate_simulator::{RunPlan, ScheduledStep, StepKind, TypeErasedInstance};
 use rustc_hash::FxBuildHasher;
 
-use crate::schedule::{Order, plan_of};
-use crate::state::{Bounds, Refusal, State};
+use crate::constraints::StepOrder;
+use crate::schedule::plan_of;
+use crate::state::{Bounds, ClockUse, Refusal, State};
 use crate::successors::{Successor, System};
 use crate::zone::Zone;
 
@@ -89,6 +90,8 @@ pub struct Findings {
     pub cuts_off_rounds: bool,
     /// Bit k is set if rule k has fired.
     pub fired_rules: u64,
+    /// What the runs have done with time.
+    pub clock_use: ClockUse,
 }
 
 /// A state with one of its zones.
@@ -166,6 +169,7 @@ pub fn search<'a>(
         cuts_off_timeouts: search.system.cuts_off_timeouts,
         cuts_off_rounds: search.system.cuts_off_rounds,
         fired_rules: search.system.fired_rules,
+        clock_use: search.system.clock_use(),
     }
 }
 
@@ -347,7 +351,7 @@ impl Search<'_> {
         }
 
         // A monitor may depend on the order of independent steps, so the total order is tried too.
-        let plan = [Order::Causal, Order::Total].into_iter().find_map(|order| {
+        let plan = [StepOrder::Causal, StepOrder::Total].into_iter().find_map(|order| {
             let mut plan = plan_of(&self.system, &first, &path, order)?;
             plan.inputs.clone_from(&self.options.inputs[inputs]);
             is_confirmed(&plan).then_some(plan)

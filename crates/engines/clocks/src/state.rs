@@ -17,6 +17,18 @@ pub struct Bounds {
     pub rounds: Option<u16>,
 }
 
+/// What the runs of a search have done with time. A bound of the model that concerns nothing of
+/// that cannot matter to a proof.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct ClockUse {
+    /// Some process has read its clock.
+    pub has_reading: bool,
+    /// Some process has restarted, and has read its clock.
+    pub has_reading_around_restart: bool,
+    /// Some first boot has read the clock, set a timer or sent a message.
+    pub has_timed_boot: bool,
+}
+
 /// Where a process has read its clock.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Place {
@@ -58,11 +70,13 @@ pub(crate) const NOW: Variable = 0;
 pub(crate) enum Site {
     /// A handler of this process has read the clock, at the place with this index.
     Reading(Process, u32),
+    /// The same, but the clock may have been set back since.
+    FormerReading(Process, u32),
     /// This process has set the timer with this index.
     Timer(Process, u32),
     /// A step of this process ends. The variable does not outlive that step.
     End(Process),
-    /// The last step of this process has ended.
+    /// The last step of this process has ended, or will end if it pauses before it sets a timer.
     Idle(Process),
     /// Messages were sent. If zones have the values of clocks, each receiver gets a variable of its
     /// own, with what its clock showed then.
@@ -75,9 +89,15 @@ impl Site {
     /// Returns the process that has read its clock, if one has.
     pub(crate) fn clock(self) -> Option<Process> {
         match self {
-            Self::Reading(who, _) | Self::Timer(who, _) | Self::End(who) => Some(who),
+            Self::Reading(who, _) | Self::FormerReading(who, _) => Some(who),
+            Self::Timer(who, _) | Self::End(who) => Some(who),
             Self::Idle(_) | Self::Sent(_) | Self::Arrival => None,
         }
+    }
+
+    /// Returns true if its variables are values that a handler has read.
+    pub(crate) fn is_reading(self) -> bool {
+        matches!(self, Self::Reading(..) | Self::FormerReading(..))
     }
 }
 
@@ -136,9 +156,18 @@ pub(crate) struct Message {
     pub(crate) content: Datum,
     /// When it was sent. That is forgotten once only duplicates are left, and their delay is free.
     pub(crate) sent: Option<Variable>,
+    /// When its receiver has booted, if it has waited for that. Its delay is bounded from then on.
+    pub(crate) waited_until: Option<Variable>,
     /// Whether a step may lose it. That is false wherever a loss is the same as a long delay.
     pub(crate) may_be_lost: bool,
     pub(crate) origin: Origin,
+}
+
+impl Message {
+    /// Returns the time from which the bound on its delay counts, unless that is forgotten.
+    pub(crate) fn delayed_since(&self) -> Option<Variable> {
+        self.waited_until.or(self.sent)
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -150,14 +179,16 @@ pub(crate) struct Node {
     pub(crate) timers: Vec<Timer>,
     /// The number of requests that it has handled.
     pub(crate) requests: usize,
-    /// When the step began in which it has paused, if that is a request or its first boot.
+    /// When the request has arrived in whose step it pauses. If its first boot is still to come, it
+    /// is the time 0.
     pub(crate) arrival: Option<Variable>,
-    /// When its last step ended, if its next one may read the clock earlier than it ends.
+    /// When its last step ends, if that may be still to come, or if its next one may read the clock
+    /// earlier than it ends.
     pub(crate) idle: Option<Variable>,
 }
 
 impl Node {
-    /// Returns true if it has paused in its first boot.
+    /// Returns true if its first boot is late.
     pub(crate) fn is_booting(&self) -> bool {
         !self.is_up && self.arrival.is_some()
     }
@@ -215,7 +246,7 @@ impl State {
             for stamp in &mut message.content.stamps {
                 rename(&mut stamp.variable);
             }
-            message.sent.iter_mut().for_each(&mut rename);
+            message.sent.iter_mut().chain(&mut message.waited_until).for_each(&mut rename);
         }
         for stamp in &mut self.observations.stamps {
             rename(&mut stamp.variable);

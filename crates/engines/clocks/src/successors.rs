@@ -12,23 +12,22 @@ use rustc_hash::FxHashMap;
 use crate::decisions::{Branch, Cause};
 use crate::handlers::{Handlers, Outcome, TimerChange, Trigger};
 use crate::state::{
-    Bounds, Datum, Message, NOW, Node, Origin, Refusal, Site, Stamp, State, Timer, Variable,
+    Bounds, ClockUse, Datum, Message, NOW, Node, Origin, Refusal, Site, Stamp, State, Timer,
+    Variable,
 };
+use crate::timers::{self, Due, Side};
 use crate::zone::{Time, Zone};
 
 /// The most offsets that the stored readings of one site may have.
 const OFFSETS_MAX: usize = 32;
-
-/// The longest timer, in ticks, which is about two years. A longer one never fires in the
-/// simulator.
-const TIMER_TICKS_MAX: u64 = 1 << 46;
 
 /// What happens in a step. An index is that of a timer of the process, or of a message in flight.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Event {
     Boot,
     Request,
-    /// The next request arrives, or the first boot begins, and the process may pause in that step.
+    /// The next request arrives, and the process may pause in that step. Or the time 0 comes, and
+    /// its first boot may be late.
     Arrival,
     Timer(usize),
     Receive(usize),
@@ -59,11 +58,14 @@ pub(crate) struct System<'a> {
     pub(crate) least_delay_ticks: u64,
     /// For each vector of inputs and each process, the number and the index of each request.
     pub(crate) requests: Vec<Vec<Vec<(u32, u32)>>>,
-    /// The processes that have read their clock. Only their pauses within a step can matter.
+    /// The processes that have read their clock, or started a timer, before the end of a step.
     readers: ProcessSet,
     /// The processes whose first boot reads the clock, sets a timer or sends. A pause in any other
-    /// first boot is the same as one before the next step.
+    /// first boot is the same as one before the next step, and it is never late.
     timed_boots: ProcessSet,
+    /// The processes that have read their clock in a handler, and those that have restarted.
+    have_read: ProcessSet,
+    have_restarted: ProcessSet,
     offsets: FxHashMap<Site, BTreeSet<i64>>,
     /// Whether the bound on timeouts, and that on rounds, has kept the search from a step.
     pub(crate) cuts_off_timeouts: bool,
@@ -104,6 +106,8 @@ impl<'a> System<'a> {
             requests,
             readers: ProcessSet::new(),
             timed_boots: ProcessSet::new(),
+            have_read: ProcessSet::new(),
+            have_restarted: ProcessSet::new(),
             offsets: FxHashMap::default(),
             cuts_off_timeouts: false,
             cuts_off_rounds: false,
@@ -133,6 +137,24 @@ impl<'a> System<'a> {
             timeouts: 0,
             sites: Vec::new(),
         }
+    }
+
+    pub(crate) fn clock_use(&self) -> ClockUse {
+        let mut restarted = self.have_restarted.iter();
+        ClockUse {
+            has_reading: !self.have_read.is_empty(),
+            has_reading_around_restart: restarted.any(|who| self.have_read.contains(who)),
+            has_timed_boot: !self.timed_boots.is_empty(),
+        }
+    }
+
+    pub(crate) fn has_late_boots(&self) -> bool {
+        self.time.model.boots != TimeBound::ZERO
+    }
+
+    /// Returns true if a first boot may end after the time 0.
+    fn may_delay_boots(&self) -> bool {
+        self.has_late_boots() || self.time.model.pause != TimeBound::ZERO
     }
 
     pub(crate) fn has_bounded_delays(&self) -> bool {
@@ -190,10 +212,8 @@ impl<'a> System<'a> {
     fn events(&self, state: &State) -> Vec<(Process, Event)> {
         if !state.has_booted() {
             let who = Process(state.booted as u16);
-            return vec![(
-                who,
-                if self.timed_boots.contains(who) { Event::Arrival } else { Event::Boot },
-            )];
+            let may_be_late = self.may_delay_boots() && self.timed_boots.contains(who);
+            return vec![(who, if may_be_late { Event::Arrival } else { Event::Boot })];
         }
 
         // A process whose request has arrived is in that step, and can only end it or crash.
@@ -252,7 +272,9 @@ impl<'a> System<'a> {
         let mut successors = Vec::new();
         for (who, event) in self.events(state) {
             for (branch, outcome) in self.outcomes(state, zone, who, event) {
-                self.apply(state, event, branch, &outcome, depth, &mut successors);
+                for branch in self.with_timers(state, event, branch, &outcome) {
+                    self.apply(state, event, branch, &outcome, depth, &mut successors);
+                }
             }
         }
         successors
@@ -267,6 +289,16 @@ impl<'a> System<'a> {
         event: Event,
     ) -> Vec<(Branch, Rc<Outcome>)> {
         let node = &state.nodes[who.index()];
+        let mut zone = zone.open(&state.sites);
+
+        // The process may still be pausing before the last timer of its previous step.
+        if let (Some(idle), TimeBound::Ticks(_)) = (node.idle, self.time.model.pause)
+            && !matches!(event, Event::Lose(..))
+            && !zone.within(&self.time, (NOW, idle), 0, false)
+        {
+            return Vec::new();
+        }
+
         let request = || self.requests[state.inputs][who.index()][node.requests].1;
         let mut content: &[Stamp] = &[];
         let (trigger, cause) = match event {
@@ -294,12 +326,19 @@ impl<'a> System<'a> {
             Event::Crash => (Trigger::Crash, Cause::Now),
             // No code runs, and the monitors see nothing.
             Event::Arrival | Event::Lose(..) => {
-                let branch = Branch::new(zone.open(&state.sites), who, Cause::Now, None);
+                let branch = Branch::new(zone, who, Cause::Now, None);
                 return vec![(branch, Rc::default())];
             }
         };
 
-        let mut branch = Branch::new(zone.open(&state.sites), who, cause, node.idle);
+        if trigger == Trigger::Restart {
+            self.have_restarted.insert(who);
+            if self.time.model.jump != TimeBound::ZERO {
+                zone.set_back(&self.time, who);
+            }
+        }
+
+        let mut branch = Branch::new(zone, who, cause, node.idle);
         let end = branch.zone.add(Site::End(who));
         if !branch.begin_by(&self.time, end) {
             return Vec::new();
@@ -323,6 +362,69 @@ impl<'a> System<'a> {
         self.handlers.step(branch, node.local.index, trigger, may_crash)
     }
 
+    /// Returns the branches that differ in when the timers of a step start.
+    fn with_timers(
+        &mut self,
+        before: &State,
+        event: Event,
+        branch: Branch,
+        outcome: &Outcome,
+    ) -> Vec<Branch> {
+        let (who, readings) = (branch.process, branch.readings.len());
+        let sides = timers::sides(&self.time, outcome, readings, self.has_bounded_delays());
+
+        // Earlier states lack the variables that bound the past of this process from below.
+        let has_past = readings > 0 || sides.iter().any(|(_, side)| *side != Side::Future);
+        if has_past && self.readers.insert(who) && self.time.model.pause != TimeBound::ZERO {
+            self.time.has_learned.set(true);
+        }
+        if readings > 0 {
+            self.have_read.insert(who);
+        }
+
+        if sides.is_empty() {
+            return vec![branch];
+        }
+        let due = self.due_of_step(before, who, event);
+        timers::move_timers(&self.time, branch, outcome, &sides, due)
+    }
+
+    /// Returns when the step for an event is due, if there is a bound on that.
+    pub(crate) fn due_of_step(&self, state: &State, who: Process, event: Event) -> Option<Due> {
+        let node = &state.nodes[who.index()];
+        match event {
+            Event::Timer(index) => node.timers[index].deadline.map(Due::OnClock),
+            Event::Receive(index) => self.due_of_message(state, &state.messages[index]),
+            Event::Boot | Event::Request => self.due_of_arrival(node),
+            Event::Arrival | Event::Lose(..) | Event::Crash => None,
+        }
+    }
+
+    fn due_of_arrival(&self, node: &Node) -> Option<Due> {
+        let ticks = if node.is_booting() { self.time.model.boots.ticks()? } else { 0 };
+        Some(Due::AfterArrival(node.arrival?, ticks))
+    }
+
+    fn due_of_message(&self, state: &State, message: &Message) -> Option<Due> {
+        let is_waiting = self.has_late_boots() && state.nodes[message.to.index()].is_booting();
+        if !self.has_bounded_delays() || is_waiting {
+            return None;
+        }
+        Some(Due::AfterSending(message.delayed_since()?, self.model.delay_ticks))
+    }
+
+    /// Returns all that is due in a state, each with the process that must take the step.
+    pub(crate) fn dues<'s>(&'s self, state: &'s State) -> impl Iterator<Item = (Process, Due)> {
+        let of_nodes = (0..).map(Process).zip(&state.nodes).flat_map(|(who, node)| {
+            let timers = node.timers.iter().filter_map(|timer| timer.deadline.map(Due::OnClock));
+            timers.chain(self.due_of_arrival(node)).map(move |due| (who, due))
+        });
+        let messages = state.messages.iter();
+        let of_messages =
+            messages.filter_map(|message| Some((message.to, self.due_of_message(state, message)?)));
+        of_nodes.chain(of_messages)
+    }
+
     /// Adds the successors that one outcome of a step gives. They differ in what the monitors see.
     fn apply(
         &mut self,
@@ -340,19 +442,13 @@ impl<'a> System<'a> {
         }
         self.fired_rules |= outcome.fired_rules;
 
-        // Earlier states lack the variables that bound the readings of this process from below.
-        if !branch.readings.is_empty() && self.readers.insert(who) {
-            self.time.has_learned.set(true);
-        }
-
-        // The first boot of this process has been taken without the pauses that it may have.
-        let sets_timer =
-            |(_, change): &(_, _)| matches!(change, TimerChange::After(_) | TimerChange::At(_));
+        // The first boot of this process has been taken at the time 0, although it may be late.
+        let sets_timer = |(_, change): &(_, _)| matches!(change, TimerChange::Set(..));
         let is_timed = !branch.readings.is_empty()
             || !outcome.sends.is_empty()
             || outcome.timers.iter().any(sets_timer);
-        let may_pause = self.time.model.pause != TimeBound::ZERO;
-        if may_pause && !before.has_booted() && is_timed && self.timed_boots.insert(who) {
+        let is_first_boot = !before.has_booted() || before.nodes[who.index()].is_booting();
+        if is_first_boot && is_timed && self.timed_boots.insert(who) && self.may_delay_boots() {
             self.time.has_learned.set(true);
         }
 
@@ -410,7 +506,7 @@ impl<'a> System<'a> {
         }
     }
 
-    /// Adds the effects of a step to a state. They all take place at its end.
+    /// Adds the effects of a step to a state.
     fn add_effects(
         &mut self,
         state: &mut State,
@@ -420,20 +516,27 @@ impl<'a> System<'a> {
     ) {
         let who = branch.process;
         let node = &mut state.nodes[who.index()];
+        if node.is_booting() && self.has_late_boots() && self.has_bounded_delays() {
+            let site = Site::Sent(branch.zone.has_clock_values().then_some(who));
+            let booted = branch.zone.add(site);
+            for message in state.messages.iter_mut().filter(|message| message.to == who) {
+                message.waited_until = Some(booted);
+            }
+        }
+
         node.is_up = outcome.is_up;
         node.local = resolve(branch, &outcome.local);
         node.arrival = None;
-        node.idle = self.may_pause_in_step(who).then(|| branch.zone.add(Site::Idle(who)));
+        node.idle = timers::busy_until(&self.time, branch)
+            .or_else(|| self.may_pause_in_step(who).then(|| branch.zone.add(Site::Idle(who))));
 
         for (position, &(index, change)) in outcome.timers.iter().enumerate() {
             node.timers.retain(|timer| timer.index != index);
             let deadline = match change {
                 TimerChange::Cancel => continue,
                 TimerChange::Enable => None,
-                TimerChange::At(deadline) => Some(branch.value(deadline)),
-                TimerChange::After(ticks) => {
-                    let variable = branch.zone.add(Site::Timer(who, index));
-                    Some(Stamp { variable, ticks: ticks.min(TIMER_TICKS_MAX) as i64 })
+                TimerChange::Set(deadline, _) => {
+                    Some(timers::deadline_of(branch, position, (index, deadline)))
                 }
             };
             node.timers.push(Timer { index, deadline, origin: Origin { step, index: position } });
@@ -454,6 +557,7 @@ impl<'a> System<'a> {
                 to: *to,
                 content: resolve(branch, content),
                 sent: Some(sent),
+                waited_until: None,
                 may_be_lost: self.needs_losses() && (is_unreliable || is_down),
                 origin: Origin { step, index },
             });
@@ -520,7 +624,7 @@ impl<'a> System<'a> {
         let kept = state.renumber(&branch.zone.sites);
         branch.zone = branch.zone.keep(&self.time, &kept);
 
-        // All processes boot at time 0.
+        // Time stays at 0 until each process has booted, or is known to be late.
         if state.has_booted() {
             branch.zone.delay(&self.time);
             self.keep_deadlines(&state, &mut branch).then_some(())?;
@@ -536,22 +640,7 @@ impl<'a> System<'a> {
         let (time, zone) = (&*self.time, &mut branch.zone);
         let Some(pause) = time.model.pause.ticks() else { return true };
 
-        let mut is_possible = true;
-        for (who, node) in (0..).map(Process).zip(&state.nodes) {
-            for deadline in node.timers.iter().filter_map(|timer| timer.deadline) {
-                is_possible &= zone.keep_deadline(time, who, deadline, pause);
-            }
-            if let Some(arrival) = node.arrival {
-                is_possible &= zone.within(time, (arrival, NOW), time.units(pause), false);
-            }
-        }
-        if self.has_bounded_delays() {
-            let longest = self.model.delay_ticks + pause;
-            for Message { to, sent, .. } in &state.messages {
-                is_possible &= sent.is_none_or(|sent| zone.keep_age(time, *to, sent, longest));
-            }
-        }
-        is_possible
+        self.dues(state).all(|(who, due)| due.keep(time, zone, (who, NOW), pause))
     }
 }
 

@@ -108,7 +108,9 @@ impl Time {
     /// Returns where the variables of a site are read, for a site that has a clock.
     pub(crate) fn place(&self, site: Site) -> Place {
         let line = match site {
-            Site::Reading(_, index) => Some(self.lines.borrow()[index as usize]),
+            Site::Reading(_, index) | Site::FormerReading(_, index) => {
+                Some(self.lines.borrow()[index as usize])
+            }
             _ => None,
         };
         Place { process: site.clock().expect("only readings have a place"), line }
@@ -129,6 +131,11 @@ impl Time {
                 return None;
             };
             ticks += i128::from(skew.ticks()?);
+        }
+
+        // A clock that has been set back may show a small value at any later time.
+        if matches!(from, Site::FormerReading(..)) {
+            return None;
         }
 
         // Forwards the slowest clock takes longest. Backwards the fastest goes back least far.
@@ -170,7 +177,8 @@ impl Time {
 
     /// Returns the zone at time 0, which has no variable but the present.
     pub(crate) fn first_zone(&self) -> Zone {
-        let differ = self.model.drift_ppm > 0 || self.model.skew > Some(TimeBound::ZERO);
+        let ClockModel { drift_ppm, skew, jump, .. } = self.model;
+        let differ = drift_ppm > 0 || skew > Some(TimeBound::ZERO) || jump > TimeBound::ZERO;
         let mut clocks = (self.is_precise.get() && differ).then(|| Dbm::free(self.process_count));
         clocks.iter_mut().for_each(|clocks| self.keep_to_skew(clocks));
         Zone { times: Dbm::free(1), clocks }
@@ -249,25 +257,56 @@ impl OpenZone {
         self.sites.len()
     }
 
-    /// Adds a variable for any time up to the present. It is a reading of the clock of a process,
-    /// and so is not below any earlier reading of that clock.
-    pub(crate) fn add_past(&mut self, time: &Time, site: Site) -> Variable {
+    /// Adds a variable for any time.
+    pub(crate) fn add_unknown(&mut self, time: &Time, site: Site) -> Variable {
         let variable = self.add(site);
         self.zone.times.forget(variable);
+        if let Some(clocks) = &mut self.zone.clocks {
+            clocks.forget(time.clock_index(variable));
+        }
+        variable
+    }
+
+    /// Adds a variable for any time up to the present. It is a value of the clock of a process, and
+    /// so is not below those of its earlier steps, unless the clock has been set back.
+    pub(crate) fn add_past(&mut self, time: &Time, site: Site) -> Variable {
+        let variable = self.add_unknown(time, site);
         self.zone.times.constrain(NOW, variable, Bound::at_most(0));
 
         if let (Some(clocks), Some(owner)) = (&mut self.zone.clocks, site.clock()) {
             let index = time.clock_index(variable);
-            clocks.forget(index);
             clocks.constrain(owner.index(), index, Bound::at_most(0));
-            for (earlier, other) in (1..variable).zip(&self.sites) {
-                let is_own_end = earlier >= self.stored && !matches!(other, Site::Reading(..));
-                if other.clock() == Some(owner) && !is_own_end {
+            for (earlier, other) in (1..self.stored).zip(&self.sites) {
+                if other.clock() == Some(owner) && !matches!(other, Site::FormerReading(..)) {
                     clocks.constrain(index, time.clock_index(earlier), Bound::at_most(0));
                 }
             }
         }
         variable
+    }
+
+    /// Lets a restart set the clock of a process back.
+    pub(crate) fn set_back(&mut self, time: &Time, who: Process) {
+        for (variable, site) in (1..).zip(&mut self.sites) {
+            match (*site, &mut self.zone.clocks) {
+                (Site::Reading(reader, line), _) if reader == who => {
+                    *site = Site::FormerReading(who, line);
+                }
+                // The clock may now show less than it did when the message was sent.
+                (Site::Sent(Some(receiver)), Some(clocks)) if receiver == who => {
+                    clocks.forget(time.clock_index(variable));
+                }
+                _ => {}
+            }
+        }
+
+        let Some(clocks) = &mut self.zone.clocks else { return };
+        let jump = time.model.jump.ticks().filter(|ticks| i128::from(*ticks) < CONSTANT_MAX);
+        let jump = jump.map_or(Bound::NONE, |ticks| Bound::at_most(ticks as i64));
+        for other in (0..clocks.size()).filter(|other| *other != who.index()) {
+            clocks.set(who.index(), other, clocks.bound(who.index(), other).plus(jump));
+        }
+        time.keep_to_skew(clocks);
     }
 
     /// Requires that at most so many units of true time pass `from` one variable `to` another, or
@@ -311,17 +350,20 @@ impl OpenZone {
 
         let is_stored = |variable: Variable| variable != NOW && variable < self.stored;
         let is_past = |variable: Variable| {
-            variable >= self.stored && matches!(self.site(variable), Site::Reading(..))
+            let is_new = variable >= self.stored;
+            is_new && matches!(self.site(variable), Site::Reading(..) | Site::Timer(..))
         };
         for (variable, other) in [(from, to), (to, from)] {
             if !is_stored(variable) {
                 continue;
             }
 
-            // A reading of this step is up to a pause old, and a stored one may have any age.
+            // A reading of this step is up to a pause and a resolution old, and a stored one may
+            // have any age.
+            let lag = time.model.resolution_ticks;
             let slack = match time.model.pause {
                 _ if is_stored(other) => None,
-                pause if is_past(other) => pause.ticks().map(|pause| time.units(pause)),
+                pause if is_past(other) => pause.ticks().map(|pause| time.units(pause + lag)),
                 _ => Some(0),
             };
             let needed = match slack {
@@ -368,44 +410,56 @@ impl OpenZone {
         time.keep_to_skew(clocks);
     }
 
-    /// Requires that a timer of a process is not overdue by more than `pause` ticks.
+    /// Requires that a timer of a process is not overdue by more than `pause` ticks at a variable,
+    /// which is the present or has the clock of that process.
     pub(crate) fn keep_deadline(
         &mut self,
         time: &Time,
-        who: Process,
+        (who, until): (Process, Variable),
         due: Stamp,
         pause: u64,
     ) -> bool {
         let longest = time.longest(self.site(due.variable), Site::End(who), due.ticks);
         if let Some(units) = longest
-            && !self.within(time, (due.variable, NOW), units + time.units(pause), false)
+            && !self.within(time, (due.variable, until), units + time.units(pause), false)
         {
             return false;
         }
 
-        self.keep_clock_within(time, who, due, pause)
+        self.keep_clock_within(time, (who, until), due, pause)
     }
 
-    /// Requires that a variable with the clock of a process is at most so many ticks old.
+    /// Requires that a variable with the clock of a process is at most so many ticks old at
+    /// another, which is the present or has that clock too.
     pub(crate) fn keep_age(
         &mut self,
         time: &Time,
-        who: Process,
+        (who, until): (Process, Variable),
         since: Variable,
         ticks: u64,
     ) -> bool {
-        self.within(time, (since, NOW), time.units(ticks), false)
-            && self.keep_clock_within(time, who, Stamp::at(since), ticks)
+        self.within(time, (since, until), time.units(ticks), false)
+            && self.keep_clock_within(time, (who, until), Stamp::at(since), ticks)
     }
 
-    /// Requires that the clock of a process is at most a true time beyond a value.
-    fn keep_clock_within(&mut self, time: &Time, who: Process, value: Stamp, ticks: u64) -> bool {
+    /// Requires that the clock of a process is, at a variable, at most a true time beyond a value.
+    fn keep_clock_within(
+        &mut self,
+        time: &Time,
+        (who, until): (Process, Variable),
+        value: Stamp,
+        ticks: u64,
+    ) -> bool {
         let Some(clocks) = &mut self.zone.clocks else { return true };
         let fastest = MILLION + i128::from(time.model.drift_ppm);
         let most = i128::from(value.ticks) + (i128::from(ticks) * fastest + MILLION - 1) / MILLION;
-        let index = time.clock_index(value.variable);
+        let shown = if until == NOW { who.index() } else { time.clock_index(until) };
         most.abs() >= CONSTANT_MAX
-            || clocks.constrain(index, who.index(), Bound::at_most(most as i64))
+            || clocks.constrain(
+                time.clock_index(value.variable),
+                shown,
+                Bound::at_most(most as i64),
+            )
     }
 
     /// Adds the times that no comparison can tell from those of the zone, so that there are only
@@ -420,16 +474,20 @@ impl OpenZone {
         let times = &mut self.zone.times;
         let least_ages =
             Vec::from_iter((0..self.stored).map(|variable| times.bound(NOW, variable)));
+        let pause = time.model.pause.ticks().map_or(0, |pause| time.units(pause));
         let is_older = |variable: Variable, age: i64| least_ages[variable] < Bound::at_most(-age);
 
         for (i, row) in constants.iter().enumerate() {
             for (j, column) in constants.iter().enumerate().filter(|(j, _)| *j != i) {
+                // The rules of the paper take ages to be positive, and a timer may start a pause
+                // from now.
+                let lead = if least_ages[j] > Bound::at_most(0) { pause } else { 0 };
                 let known = times.bound(i, j);
                 let widened = if row.is_diagonal && column.is_diagonal {
                     clamped(known, row.lower.max(row.upper).max(column.lower).max(column.upper))
                 } else if i == NOW {
                     known.max(Bound::below(-column.upper).min(Bound::at_most(0)))
-                } else if known > Bound::at_most(row.lower)
+                } else if known > Bound::at_most(row.lower + lead)
                     || is_older(i, row.lower)
                     || is_older(j, column.upper)
                 {
@@ -444,7 +502,8 @@ impl OpenZone {
 
         let Some(clocks) = &mut self.zone.clocks else { return };
         let skew = time.model.skew.and_then(TimeBound::ticks).unwrap_or(0);
-        let limit = 3 * (time.largest.get() / time.units(1)) + skew as i64;
+        let jump = time.model.jump.ticks().unwrap_or(0);
+        let limit = 3 * (time.largest.get() / time.units(1)) + (skew + jump) as i64;
         for i in 0..clocks.size() {
             for j in 0..clocks.size() {
                 clocks.set(i, j, clamped(clocks.bound(i, j), limit));

@@ -107,6 +107,8 @@ pub(crate) struct SimulatedProcess<P: Protocol> {
     pub(crate) waiting: VecDeque<u32>,
     /// False while the process's boot is still pending at the current instant.
     pub(crate) has_booted: bool,
+    /// When its first boot has ended, in a run that follows a schedule.
+    pub(crate) first_boot_end: Option<u64>,
     /// For each strongly fair action, the last times at which it became enabled and was taken.
     pub(crate) strong_actions: BTreeMap<P::Timer, (u64, Option<u64>)>,
 }
@@ -205,6 +207,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             pending_crash: None,
             waiting: VecDeque::new(),
             has_booted: false,
+            first_boot_end: None,
             strong_actions: BTreeMap::new(),
         };
         let mut queue = CalendarQueue::new(plan.model.delay_ticks);

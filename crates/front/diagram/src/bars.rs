@@ -253,7 +253,10 @@ fn attribute_bar<'a>(
 
 /// Returns the end of a bar that lasts from the event at `start` until a clock shows `deadline`.
 fn expiry(start: usize, deadline: i64, when: &[u64], points: &[Point]) -> Option<(usize, u64)> {
-    let time = time_of(points, deadline)?.max(when[start]);
+    // A restart may set the clock back, and the bar belongs to the stretch in which it begins.
+    let mut stretches = points.chunk_by(|a, b| a.1 <= b.1);
+    let stretch = stretches.rfind(|stretch| stretch[0].0 <= when[start])?;
+    let time = time_of(stretch, deadline)?.max(when[start]);
     let position = when.partition_point(|other| *other < time);
     (position < when.len()).then_some((position, time))
 }
@@ -290,7 +293,7 @@ fn clock_points(trace: &Trace, process: u16, events: &[(usize, &Event)]) -> Vec<
     let plan = trace.header.time.as_ref().map(|time| &time.plan);
     points
         .extend(plan.and_then(|plan| plan.clocks.get(usize::from(process))).into_iter().flatten());
-    points.sort_unstable();
+    points.sort_unstable_by_key(|&(at, shown)| (at, core::cmp::Reverse(shown)));
     points
 }
 

@@ -123,6 +123,7 @@ fn row<'t>(scene: &TraceIndex<'t>, step: &AtomicStep<'t>, states: &mut States<'t
 
     for (_, event) in &step.events {
         match &event.kind {
+            EventKind::Boot if code.is_empty() => code.push("boots".into()),
             EventKind::Restart { .. } if code.is_empty() => code.push("restarts".into()),
             EventKind::State { fields, .. } => {
                 let before = states.insert(step.process, fields).unwrap_or_default();

@@ -195,6 +195,11 @@ fn rows(trace: &Trace, is_whole: bool) -> Vec<Row> {
             (EventKind::Restart { .. }, _) => {
                 (Kind::Restart, process, "restarts from its disk".into())
             }
+            (EventKind::Boot, _) => (Kind::Restart, process, "boots".into()),
+            (EventKind::Step { ticks: ticks @ ..0 }, _) if timing.is_some() => {
+                let jump = format.duration(ticks.unsigned_abs());
+                (Kind::Remark, process, format!("the clock of p{process} is set back by {jump}"))
+            }
             (EventKind::Crash { .. }, _) => (Kind::Crash, process, "crashes".into()),
             (EventKind::Pause { ticks }, _) if timing.is_some() => {
                 (Kind::Pause, process, format!("p{process} pauses for {}", format.duration(*ticks)))

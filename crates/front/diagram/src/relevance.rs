@@ -37,7 +37,7 @@ pub(crate) fn rank(scene: &TraceIndex<'_>, (at, event): (usize, &Event)) -> Rank
         _ if scene.witnesses.contains(&at) => Rank::Witness,
         // A pause within a step makes sense only between the two halves of that step.
         _ if scene.is_interrupted(event) => Rank::Milestone,
-        Kind::Resume => Rank::Milestone,
+        Kind::Boot | Kind::Resume => Rank::Milestone,
         Kind::State { .. } if changes_flag(scene, at) => Rank::Milestone,
         Kind::Input { .. } | Kind::Request { .. } | Kind::Decide { .. } => Rank::Milestone,
         Kind::Crash { .. } | Kind::Restart { .. } | Kind::Pause { .. } => Rank::Milestone,

@@ -284,8 +284,8 @@ pub fn exit_code(verdict: &Verdict) -> u8 {
         _ if matches!(verdict.outcome, Outcome::Inconclusive | Outcome::NotTested) => {
             exit::INCONCLUSIVE
         }
-        // A counterexample is known, and only a rule that nobody has declared excludes it.
-        (Some(Expect::Holds), None) if !verdict.extent.only_if.is_empty() => exit::NOT_AS_EXPECTED,
+        // The proof needs an assumption that nobody has declared.
+        (Some(Expect::Holds), None) if verdict.extent.is_conditional() => exit::NOT_AS_EXPECTED,
         (None | Some(Expect::Holds), None) | (Some(Expect::Violated), Some(_)) => exit::AS_EXPECTED,
         (Some(_), _) => exit::NOT_AS_EXPECTED,
         (None, Some(RequirementClass::Safety)) => exit::SAFETY,

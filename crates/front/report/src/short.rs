@@ -1,17 +1,17 @@
-//! Fits a clean verdict into six lines.
+//! Fits a clean verdict into six lines, or as few more as it needs.
 //!
 //! Like a test runner, Quorate prints little for a success. Each fact about the verdict becomes a
 //! *row*, and the rows compete for the five lines below the first. A row that could change the
-//! reader's decision is never dropped silently: if it does not fit, the closing line *mentions* it
-//! in a few words. `-v` and the JSON always have everything.
+//! reader's decision is always shown, even if the verdict then has more lines. The closing line
+//! *mentions* other rows that do not fit in a few words. `-v` and the JSON always have everything.
 
-use quorate::verdict::{Assumed, Line, Note, Topic, Weight, abridged};
+use quorate::verdict::{Line, Note, Topic, Weight, abridged};
 use quorate::{Outcome, Question, Verdict};
 use quorate_terminal::text::plural;
 
 use crate::sweep;
 
-/// The most lines of a clean verdict, with its first.
+/// The most lines of a clean verdict, with its first, unless the rows that are always shown need more.
 pub(crate) const LINES_MAX: usize = 6;
 /// The most characters of a line. Only a command or a single long word can exceed it.
 const WIDTH: usize = 100;
@@ -22,23 +22,26 @@ const TEXT_INDENT: &str = "              ";
 /// The order in which rows get their lines. What limits the verdict comes before what it covers.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Rank {
-    /// A bound, a restriction, or an assumption without which a counterexample is known.
+    /// A bound, a restriction, or an assumption that the proof is known to need.
     Limit,
     /// A requirement that is not proved, or work that was left undone.
     Unproved,
     /// The faults, the timing and the links.
     Model,
-    /// A note that could change the reader's decision.
+    /// A note or an assumption that could change the reader's decision.
     Caveat,
     /// What is proved or measured, if the first line does not say it.
     Result,
     /// The requirements that were left out.
     Unasked,
-    /// An assumption that the proof may or may not need.
+    /// Any other assumption.
     Assumption,
     /// Anything else, which only fills lines that are left.
     Extra,
 }
+
+/// The last rank whose rows are always shown.
+const LAST_ALWAYS_SHOWN: Rank = Rank::Caveat;
 
 /// One fact about the verdict.
 struct Row {
@@ -84,7 +87,7 @@ pub(crate) struct ShortVerdict<'v> {
 }
 
 impl ShortVerdict<'_> {
-    /// Returns at most `room` lines. The last says what was left out, and how to see it.
+    /// Returns lines that fit `room` if they can. The last says what was left out, and how to see it.
     pub(crate) fn lines(&self, room: usize) -> Vec<String> {
         let mut rows = self.rows(&self.verdict.lines());
         rows.extend(self.note_rows());
@@ -114,16 +117,16 @@ impl ShortVerdict<'_> {
         lines
     }
 
-    /// Returns at most `room` lines for `-q`: only those without which the first could mislead.
+    /// Returns the lines for `-q`: only those without which the first could mislead.
     pub(crate) fn quiet_lines(&self, room: usize) -> Vec<String> {
         let mut essential = self.verdict.lines();
         essential.retain(|line| line.is_essential);
         let mut rows = self.rows(&essential);
 
-        // No closing line could mention the assumptions, so they rank with the bounds.
+        // No closing line could mention the assumptions, so they are always shown.
         for row in &mut rows {
             if row.rank == Rank::Assumption {
-                row.rank = Rank::Limit;
+                row.rank = LAST_ALWAYS_SHOWN;
             }
         }
         allot(&mut rows, room);
@@ -143,32 +146,26 @@ impl ShortVerdict<'_> {
             let is_first_of_topic =
                 lines[..index].iter().all(|earlier| earlier.topic != line.topic);
             rows.push(match line.topic {
-                Topic::Bounds => Row::of_line(Rank::Limit, line).mentioned_as("bounds"),
-                Topic::Restrictions => Row::of_line(Rank::Limit, line).mentioned_as("restrictions"),
+                Topic::Bounds => Row::of_line(Rank::Limit, line),
+                Topic::Restrictions => Row::of_line(Rank::Limit, line),
                 Topic::OnlyIf => self.only_if_row(line, is_first_of_topic),
-                Topic::Claim => Row::of_line(Rank::Limit, line).mentioned_as("the whole claim"),
-                Topic::CutShort => {
-                    Row::of_line(Rank::Unproved, line).mentioned_as("work cut short")
-                }
+                Topic::Isolation => Row::of_line(Rank::Limit, line),
+                Topic::Claim => Row::of_line(Rank::Limit, line),
+                Topic::CutShort => Row::of_line(Rank::Unproved, line),
                 Topic::Requirements(outcome) if is_first_of_topic => {
                     self.requirements_row(outcome, lines)
                 }
-                Topic::Model => Row::fixed(Rank::Model, labelled(line.label, &line.brief))
-                    .mentioned_as("the model"),
-                Topic::Unchanged => Row::of_line(Rank::Caveat, line)
-                    .mentioned_as("an invariant over constant fields"),
+                Topic::Model => Row::fixed(Rank::Model, labelled(line.label, &line.brief)),
+                Topic::Unchanged => Row::of_line(Rank::Caveat, line),
                 Topic::Assumptions => {
-                    // A check that was cut short may not have found out that its proof needs one.
-                    let is_tested = verdict.cut_short.is_none();
-                    let rank = if extent.assumes.iter().any(Assumed::is_condition_of_termination) {
-                        Rank::Limit
-                    } else if is_tested {
-                        Rank::Assumption
+                    let mut listed = extent.assumes.clone();
+                    listed.retain(|assumed| !assumed.is_usually_false());
+                    if listed.iter().any(|assumed| extent.always_shows(assumed)) {
+                        Row::of_line(Rank::Caveat, line)
                     } else {
-                        Rank::Unproved
-                    };
-                    Row::of_line(rank, line)
-                        .mentioned_as(plural(extent.assumes.len() as u128, "assumption"))
+                        Row::of_line(Rank::Assumption, line)
+                            .mentioned_as(plural(listed.len() as u128, "assumption"))
+                    }
                 }
                 Topic::Uncovered => self.uncovered_row(line),
                 Topic::Unbounded => Row::of_line(Rank::Extra, line),
@@ -188,7 +185,7 @@ impl ShortVerdict<'_> {
             whole = labelled(line.label, &line.text);
             whole.push(format!("{TEXT_INDENT}{command}"));
         }
-        Row::new(Rank::Limit, whole, brief).mentioned_as("a known counterexample")
+        Row::new(Rank::Limit, whole, brief)
     }
 
     /// Returns one row for all requirements with this outcome. In `lines`, they have a line for
@@ -196,7 +193,6 @@ impl ShortVerdict<'_> {
     fn requirements_row(&self, outcome: Outcome, lines: &[Line]) -> Row {
         let verdict = self.verdict;
         let names = verdict.names(outcome);
-        let number = plural(names.len() as u128, "requirement");
 
         let mut same = lines.iter().filter(|line| line.topic == Topic::Requirements(outcome));
         let first = same.next().expect("the caller has found such a line");
@@ -216,9 +212,7 @@ impl ShortVerdict<'_> {
                 row
             }
             Outcome::Proved | Outcome::Holds => Row { rank: Rank::Result, ..row },
-            Outcome::NoViolation => row.mentioned_as(format!("{number} not proved")),
-            Outcome::NotTested => row.mentioned_as(format!("{number} not tested")),
-            _ => row.mentioned_as(format!("{number} open")),
+            _ => row,
         }
     }
 
@@ -266,13 +260,13 @@ impl ShortVerdict<'_> {
         }
         for note in self.further_notes {
             let lines = wrapped(NOTE_INDENT, NOTE_INDENT, note);
-            rows.push(Row::fixed(Rank::Caveat, lines).mentioned_as("a note"));
+            rows.push(Row::fixed(Rank::Caveat, lines));
         }
         rows
     }
 }
 
-/// Gives the rows at most `room` lines in all.
+/// Gives the rows `room` lines in all, or as many as those need that are always shown.
 ///
 /// First each row that matters gets its brief form, by rank. Lines that are left then complete
 /// those rows, and only after that go to the extras.
@@ -282,17 +276,12 @@ fn allot(rows: &mut [Row], mut room: usize) {
     let first_extra = by_rank.partition_point(|row| row.rank < Rank::Extra);
     let (important, extras) = by_rank.split_at_mut(first_extra);
 
-    let mut limits_left = important.iter().filter(|row| row.rank == Rank::Limit).count();
     for row in &mut *important {
-        // A bound is abridged only if the other limits would otherwise get no line.
         if row.rank == Rank::Limit {
-            limits_left -= 1;
-            if row.whole.len() + limits_left <= room {
-                row.brief.clone_from(&row.whole);
-            }
+            row.brief.clone_from(&row.whole);
         }
-        if row.brief.len() <= room {
-            room -= row.brief.len();
+        if row.rank <= LAST_ALWAYS_SHOWN || row.brief.len() <= room {
+            room = room.saturating_sub(row.brief.len());
             row.shown.clone_from(&row.brief);
         }
     }

@@ -70,6 +70,20 @@ pub struct ClockReading {
     pub is_after_output: bool,
 }
 
+/// The point within a handler at which it sets a timer, given by what the handler has done before.
+/// Its process may pause on either side of that point.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct TimerStart {
+    /// The number of messages that it has sent.
+    pub sends: usize,
+    /// The number of outputs that it has made.
+    pub outputs: usize,
+    /// The number of its readings of the clock. `None` stands for all that it has asked for.
+    pub readings: Option<usize>,
+    /// A number that is larger than that of each timer which it has set before.
+    pub rank: usize,
+}
+
 /// Answers whether one symbolic instant is earlier than another, which has another variable.
 pub type InstantOrder = Box<dyn FnMut(Instant, Instant) -> bool>;
 

@@ -82,7 +82,7 @@ pub use data::{
 pub use descriptor::{CataloguedRoundProtocol, ProtocolDescriptor, RequirementInfo};
 pub use figure::Figure;
 pub use footprint::{EntryUse, Footprint, Variable};
-pub use instant::{ClockReading, Elapsed, Instant};
+pub use instant::{ClockReading, Elapsed, Instant, TimerStart};
 pub use lie_space::LieSpace;
 pub use lockstep::{InRound, Lockstep, LockstepConfig};
 pub use mutant_info::MutantInfo;

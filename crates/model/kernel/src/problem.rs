@@ -97,7 +97,7 @@ pub enum Observation<'a, P: Problem> {
 /// need.
 pub trait Observations<P: Problem>: Data + Ord + Renamed {
     /// Returns the initial summary of inputs and outputs, for a run in which nothing has happened
-    /// yet.
+    /// yet. A problem knows no roles, so `group` has every process that can make an output.
     fn open(group: Group) -> Self;
 
     /// Records an input or output of process `who` at time or round `at`.
@@ -143,7 +143,7 @@ pub trait Observations<P: Problem>: Data + Ord + Renamed {
 /// processes, GST and end time.
 #[derive(Clone, Debug)]
 pub struct RunEnd {
-    /// The number of processes and of tolerated faults.
+    /// The number of all processes, with those in roles, and that of tolerated faults.
     pub group: Group,
     /// The processes that failed in any way. All others are correct.
     pub faulty: ProcessSet,

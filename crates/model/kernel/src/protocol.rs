@@ -13,7 +13,7 @@ use crate::{
     Annotations, Ballot, Bits, ClockReading, Coded, Cost, Coverage, CoveragePoint, Data,
     Description, Domain, ErasedDataDecoder, Field, Fields, Figure, FirstBallot, Group, Instant,
     LieSpace, Message, Mutation, Observations, Problem, Process, Reflect, Renamed, Request,
-    Requirement, RuleId, Setup, Signed, SigningKey, TailProbability, Value, Variable,
+    Requirement, RuleId, Setup, Signed, SigningKey, TailProbability, TimerStart, Value, Variable,
 };
 
 /// The type of the inputs of protocol `P`.
@@ -466,6 +466,12 @@ pub trait Randomness {
         let _ = deadline;
         None
     }
+
+    /// Returns the duration that is recorded for a timer which is set at `start` to last `ticks`.
+    fn start_timer(&mut self, ticks: u64, start: TimerStart) -> u64 {
+        let _ = start;
+        ticks
+    }
 }
 
 /// Always takes the first option, and tosses tails. It is for tests that call handlers by hand.
@@ -730,6 +736,17 @@ impl<'a, P: Protocol> Context<'a, P> {
     /// Sets `timer` to fire after `ticks` (1,000 per millisecond). A running timer with this id is
     /// restarted.
     pub fn set_timer(&mut self, timer: P::Timer, ticks: u64) {
+        let Effects { sends, outputs, timers, .. } = &*self.effects;
+        let (sends, outputs, rank) = (sends.len(), outputs.len(), timers.len());
+        let start = TimerStart { sends, outputs, readings: None, rank };
+        self.set_timer_from(timer, ticks, start);
+    }
+
+    /// Does what [`Context::set_timer`] does, for an interpreter, which gives the effects of a
+    /// handler only after that has returned.
+    #[doc(hidden)]
+    pub fn set_timer_from(&mut self, timer: P::Timer, ticks: u64, start: TimerStart) {
+        let ticks = self.randomness.start_timer(ticks, start);
         self.effects.timers.push(TimerCommand::Set(timer, ticks));
     }
 
@@ -744,13 +761,20 @@ impl<'a, P: Protocol> Context<'a, P> {
         intervals: RangeInclusive<u64>,
         interval_ticks: u64,
     ) {
+        let ticks = self.choose_duration(intervals, interval_ticks);
+        self.set_timer(timer, ticks);
+    }
+
+    /// Returns the duration for [`Context::set_timer_between`].
+    #[doc(hidden)]
+    pub fn choose_duration(&mut self, intervals: RangeInclusive<u64>, interval_ticks: u64) -> u64 {
         let (fewest, most) = intervals.into_inner();
         let options =
             most.checked_sub(fewest).and_then(|more| u32::try_from(more).ok()?.checked_add(1));
         let more = self
             .randomness
             .choose_duration(options.expect("a timer needs 1 to 2^32 - 1 durations"));
-        self.set_timer(timer, (fewest + u64::from(more)) * interval_ticks);
+        (fewest + u64::from(more)) * interval_ticks
     }
 
     /// Cancels `timer` if it is running.

@@ -160,11 +160,19 @@ pub enum Assumption {
     /// If a crash interrupts a handler that waits on behalf of a request, nobody makes that request
     /// again after the restart.
     NoRepeatedRequests,
+    /// Clocks have an infinite resolution, so two readings at different times never coincide.
+    DistinctReadings,
+    /// No restart sets a clock back.
+    NoClockJumps,
+    /// All processes boot for the first time at the same moment.
+    BootTogether,
+    /// A call of a service is answered or lost, but never fails with an error of its connection.
+    NoFailedCalls,
 }
 
 impl Assumption {
     /// All assumptions. Those that surprise a designer most come first.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 13] = [
         Self::ImmediateSelfMessages,
         Self::AllRequests,
         Self::RandomChoices,
@@ -174,6 +182,10 @@ impl Assumption {
         Self::NoPauses,
         Self::NoDrift,
         Self::NoRepeatedRequests,
+        Self::DistinctReadings,
+        Self::NoClockJumps,
+        Self::BootTogether,
+        Self::NoFailedCalls,
     ];
 }
 
@@ -220,6 +232,9 @@ pub struct Description {
     /// Whether lossy links may deliver a message more than once. True by default. Lossy FIFO links
     /// without duplicates are TCP with reconnections.
     pub duplicates: bool,
+    /// The most ticks that a message takes while the network is timely, unless the question says
+    /// otherwise. It is 10 ms by default.
+    pub delay_ticks: u64,
     /// What the protocol assumes of its clocks, if it [reads](crate::Context::now) them or relies
     /// on their rates. Its timers then keep to their durations under every timing.
     pub clocks: Option<crate::Clocks>,
@@ -314,6 +329,7 @@ impl Description {
             links: Links::Reliable,
             fifo: false,
             duplicates: true,
+            delay_ticks: crate::Setup::DELAY_TICKS,
             clocks: None,
             restarts: false,
             queues_self_messages: false,

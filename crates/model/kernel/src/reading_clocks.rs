@@ -5,7 +5,8 @@ use core::panic::Location;
 use crate::{ClockReading, Context, Instant, Protocol};
 
 impl<P: Protocol> Context<'_, P> {
-    /// Reads the clock of this process. It never runs backwards, and goes on through a crash.
+    /// Reads the clock of this process. It goes on through a crash, and runs backwards only if a
+    /// restart [sets it back](crate::Clocks::jump).
     ///
     /// # Panics
     /// If the protocol's [description](crate::Description::clocks) does not say that it has clocks.
@@ -34,8 +35,14 @@ impl<P: Protocol> Context<'_, P> {
     /// # Panics
     /// As [`Context::now`] does.
     pub fn set_timer_at(&mut self, timer: P::Timer, deadline: Instant) {
-        let ticks = self.randomness.ticks_until(deadline).expect(UNDECLARED);
+        let ticks = self.ticks_until(deadline);
         self.set_timer(timer, ticks);
+    }
+
+    /// Returns the duration for [`Context::set_timer_at`].
+    #[doc(hidden)]
+    pub fn ticks_until(&mut self, deadline: Instant) -> u64 {
+        self.randomness.ticks_until(deadline).expect(UNDECLARED)
     }
 }
 

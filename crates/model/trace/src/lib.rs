@@ -312,6 +312,8 @@ pub enum EventKind {
         #[serde(default, skip_serializing_if = "is_none_lost")]
         forgotten: u32,
     },
+    /// The process booted for the first time, and later than the time 0.
+    Boot,
     /// The process restarted from stable storage.
     Restart {
         /// The number of records that the restarting process recovered from its disk.

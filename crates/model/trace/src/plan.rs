@@ -261,6 +261,9 @@ pub enum StepRecord {
         /// the processes that its messages reach.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         crash: Option<(u32, u32, Vec<u16>)>,
+        /// The index of each timer that a pause has moved, and the true time at which it is due.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        moved_timers: Vec<(u32, u64)>,
     },
     /// The process stands still for so many ticks.
     Pause(u64),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use quorate_clocks::{Bounds, Ending, Findings, Options, Place, Refusal};
-use quorate_kernel::{Faults, Timing};
+use quorate_kernel::{Faults, TimeBound, Timing};
 use quorate_simulator::RunPlan;
 use quorate_trace::validator::{CounterexampleKind, validate};
 
@@ -37,6 +37,13 @@ pub(crate) fn check_clocks(experiment: &Experiment) -> Result<()> {
     if model.faults > Faults::Crash || has_twins || model.flips_max > 0 || model.lossy_disks {
         refuse!("faults" => "with clocks, processes can only pause, crash and restart: take \
             `faults = crash`, without flipped bits and lossy disks");
+    }
+    if experiment.capabilities.has_opaque_states()
+        && let Some(clocks) = model.clocks
+        && (clocks.resolution_ticks > 0 || clocks.jump.max(clocks.boots) > TimeBound::ZERO)
+    {
+        refuse!("clocks" => "the clocks of a library can only drift, pause and differ: leave out \
+            `resolution`, `jump` and `boots`");
     }
     if question.search.untimed {
         refuse!("untimed" => "with clocks, timers keep to their durations: leave out `untimed`, \
@@ -83,6 +90,7 @@ impl NetworkRunner<'_> {
         let mut evidence = Evidence::new(experiment);
         evidence.work = TRANSITION.times(found.work);
         evidence.statistics.fired_rules = found.fired_rules;
+        evidence.clock_use = found.clock_use;
         evidence.covered = experiment.recorder.as_ref().map(|it| it.covered(found.fired_rules));
         let covered = Arc::new(self.scope_with_clocks(&found));
 

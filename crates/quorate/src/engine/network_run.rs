@@ -17,7 +17,7 @@
 use std::time::{Duration, Instant};
 
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Bits as _, Faults, Message as _, Protocol as _, Setup, Timing};
+use quorate_kernel::{Bits as _, Faults, Message as _, Protocol as _, Timing};
 use quorate_simulator::semantics::LieChoice;
 use quorate_simulator::{
     AvailableLies, MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan,
@@ -124,10 +124,9 @@ impl NetworkRunner<'_> {
         // If the question asks for a network without synchrony, a fifth of the messages are slow.
         let is_slow =
             experiment.question.model.timing.is_some_and(|timing| timing != Timing::Synchronous);
+        let longest = experiment.descriptor.delay_ticks;
         let link_model = RandomLinkModel {
-            delay_ticks: scripted
-                .delay_ticks
-                .unwrap_or((Setup::DELAY_TICKS / 10, Setup::DELAY_TICKS)),
+            delay_ticks: scripted.delay_ticks.unwrap_or((longest.div_ceil(10), longest)),
             slow: scripted.slow.unwrap_or(Probability::permille(if is_slow { 200 } else { 0 })),
             slow_factor: 10,
             loss: scripted.loss.unwrap_or_default(),

@@ -21,7 +21,7 @@ use quorate_catalogue::CatalogueEntry;
 use quorate_kernel::{Assumption, Faults, Links, TimeBound, Timing};
 
 use crate::error::Result;
-use crate::experiment::{Experiment, Network, REPEAT_REQUESTS};
+use crate::experiment::{CALLS_FAIL, Experiment, Network, REPEAT_REQUESTS};
 use crate::question::{Max, Question};
 use crate::scope::{Limit, Limits};
 use crate::script::Event;
@@ -32,6 +32,10 @@ pub(crate) const RAISED_MAX: u16 = 16;
 /// The drift with which a proof is tested that assumes none. It is twice the rate at which NTP may
 /// slew a clock.
 const TESTED_DRIFT_PPM: u32 = 1_000;
+
+/// The resolution with which a proof is tested that assumes exact readings. It is the millisecond,
+/// in which most programs take their timestamps.
+const TESTED_RESOLUTION_TICKS: u64 = 1_000;
 
 /// One step from a scope to a wider one. Raising a bound of a proof and testing an assumption are
 /// both such steps.
@@ -176,6 +180,19 @@ fn drop_rule(rule: Assumption, has_clocks: bool, question: &mut Question, limits
         }
         Assumption::NoRepeatedRequests => {
             question.subject.set.insert(REPEAT_REQUESTS.into(), "1".into());
+        }
+        Assumption::DistinctReadings => {
+            let clocks = question.model.clocks.get_or_insert_default();
+            clocks.resolution_ticks = Some(TESTED_RESOLUTION_TICKS);
+        }
+        Assumption::NoClockJumps => {
+            question.model.clocks.get_or_insert_default().jump = Some(TimeBound::Any);
+        }
+        Assumption::BootTogether => {
+            question.model.clocks.get_or_insert_default().boots = Some(TimeBound::Any);
+        }
+        Assumption::NoFailedCalls => {
+            question.subject.set.insert(CALLS_FAIL.into(), "1".into());
         }
     }
 }

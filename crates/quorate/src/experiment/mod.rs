@@ -35,6 +35,7 @@ mod premises;
 mod properties;
 mod requirements;
 mod resolution;
+mod rules;
 mod subject;
 mod validation;
 mod variations;
@@ -74,6 +75,12 @@ use crate::task::Task;
 ///
 /// [`NoRepeatedRequests`]: quorate_kernel::Assumption::NoRepeatedRequests
 pub const REPEAT_REQUESTS: &str = "repeat_requests";
+
+/// The key of the parameter that drops the rule [`NoFailedCalls`] if it is 1. Only a protocol that
+/// has a handler for a failed call has it.
+///
+/// [`NoFailedCalls`]: quorate_kernel::Assumption::NoFailedCalls
+pub const CALLS_FAIL: &str = "calls_fail";
 
 /// The parameters that bound the replay of Python code (decision 0082).
 const REPLAY_SETTINGS: [&str; 3] = ["max_iterations", "max_overlaps", "max_cancellations"];
@@ -249,9 +256,19 @@ impl Experiment {
     /// Returns whether a request that a crash leaves unfinished is made again after the restart, or
     /// `None` if the protocol has no requests that wait.
     pub(crate) fn repeats_requests(&self) -> Option<bool> {
+        self.switch(REPEAT_REQUESTS)
+    }
+
+    /// Returns whether a call of a service may fail, or `None` if the protocol does not expect that.
+    pub(crate) fn fails_calls(&self) -> Option<bool> {
+        self.switch(CALLS_FAIL)
+    }
+
+    /// Returns whether a parameter is 1, or `None` if the protocol has no such parameter.
+    fn switch(&self, key: &str) -> Option<bool> {
         let mut parameters = self.descriptor.parameters.iter();
-        let default = parameters.find(|parameter| parameter.key == REPEAT_REQUESTS)?.values[0];
-        let given = self.question.subject.set.get(REPEAT_REQUESTS);
+        let default = parameters.find(|parameter| parameter.key == key)?.values[0];
+        let given = self.question.subject.set.get(key);
         Some(given.map_or(default, String::as_str).parse() == Ok(1))
     }
 

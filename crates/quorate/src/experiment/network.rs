@@ -295,6 +295,7 @@ fn model(experiment: &Experiment) -> SystemModel {
     let timing = timing.unwrap_or(descriptor.timing);
     let usual = SystemModel::of(experiment.group, timing, links, experiment.faults);
     SystemModel {
+        delay_ticks: descriptor.delay_ticks,
         clocks: experiment.clocks().map(Clocks::model),
         fifo: fifo || (descriptor.fifo && !replaces_order && !reorder),
         queues_self_messages: queue_self_messages || descriptor.queues_self_messages,

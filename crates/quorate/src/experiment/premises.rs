@@ -13,7 +13,7 @@
 
 use quorate_kernel::{Inputs, Links, Process};
 
-use crate::experiment::{Experiment, REPEAT_REQUESTS, REPLAY_SETTINGS};
+use crate::experiment::{CALLS_FAIL, Experiment, REPEAT_REQUESTS, REPLAY_SETTINGS};
 use crate::phrase::count;
 use crate::question::{Fairness, Max, Question};
 
@@ -46,6 +46,9 @@ impl Experiment {
         if self.repeats_requests() == Some(true) {
             premises.push("unfinished requests made again".into());
         }
+        if self.fails_calls() == Some(true) {
+            premises.push("calls that fail".into());
+        }
 
         let mut parameters = subject.set.clone();
         if !is_of_one_run {
@@ -58,8 +61,9 @@ impl Experiment {
                 parameters.entry(parameter.key.into()).or_insert(parameter.values[0].into());
             }
         }
-        // This parameter is a rule of the model, which is said in words above.
+        // These parameters are rules of the model, which are said in words above.
         parameters.remove(REPEAT_REQUESTS);
+        parameters.remove(CALLS_FAIL);
         premises.extend(parameters.iter().map(|(key, value)| format!("{key}={value}")));
         premises
     }

@@ -26,7 +26,7 @@
 //!   probabilities are.
 //! - A *proof* here is a requirement together with the evidence of the search that has proved it.
 
-use quorate_kernel::{Assumption, Links, Timing};
+use quorate_kernel::Assumption;
 use quorate_trace::{EventKind, Outcome};
 
 use super::ledger::Ledger;
@@ -34,7 +34,7 @@ use super::scheduler::Scheduler;
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::{Error, Result};
 use crate::evidence::{AssumptionTest, Condition, Evidence, Finding, Stop};
-use crate::experiment::{Experiment, REPEAT_REQUESTS, Required, Widening};
+use crate::experiment::{Experiment, Required, Widening};
 use crate::judge::{judge, proofs};
 use crate::progress::{Progress, report};
 use crate::question::{Max, Model, Question};
@@ -64,7 +64,7 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
         return Ok(());
     }
     let mut undeclared = Assumption::ALL.to_vec();
-    undeclared.retain(|rule| !asked.descriptor.assumes.contains(rule) && !is_given(asked, *rule));
+    undeclared.retain(|rule| asked.is_undeclared(*rule));
     if undeclared.is_empty() {
         return Ok(());
     }
@@ -107,42 +107,6 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
     Ok(())
 }
 
-/// Returns true if the question itself chooses a rule, or the protocol does by what it declares.
-/// Its user then knows of the rule, and the verdict only lists it.
-fn is_given(asked: &Experiment, rule: Assumption) -> bool {
-    let Question { subject, model, .. } = &asked.question;
-    let descriptor = &asked.descriptor;
-    let limits = &asked.scope.limits;
-    let rules_out = |limit| limits.named(limit) == Some(Max::Count(0));
-
-    match rule {
-        Assumption::ImmediateSelfMessages | Assumption::RandomChoices => false,
-        // The standard problems say that every process proposes.
-        Assumption::AllRequests => !descriptor.has_own_problem,
-        // Reliable links are what a protocol gets that says nothing.
-        Assumption::NoDuplicates => {
-            asked.given_links().is_some()
-                || model.no_duplicates
-                || descriptor.links != Links::Reliable
-        }
-        // Only TCP is in doubt: it keeps the order within one connection, but an old connection may
-        // deliver after a new one.
-        Assumption::Fifo => model.fifo || descriptor.links != Links::Lossy || descriptor.duplicates,
-        Assumption::NoRestarts => {
-            model.crash_stop || limits.named(Limit::Restarts).is_some() || rules_out(Limit::Crashes)
-        }
-        // Who asks for synchrony thinks of the network, and seldom of a garbage collector.
-        Assumption::NoPauses => match asked.clocks() {
-            Some(clocks) => clocks.pause.is_some(),
-            None => asked.timing() != Timing::Synchronous,
-        },
-        Assumption::NoDrift => asked.clocks().is_none_or(|clocks| clocks.drift_ppm.is_some()),
-        Assumption::NoRepeatedRequests => {
-            subject.set.contains_key(REPEAT_REQUESTS) || rules_out(Limit::Restarts)
-        }
-    }
-}
-
 /// Returns true if a requirement is tried without a rule.
 fn is_tested(rule: Assumption, required: &Required) -> bool {
     match rule {
@@ -154,9 +118,15 @@ fn is_tested(rule: Assumption, required: &Required) -> bool {
         Assumption::RandomChoices => required.class.is_liveness(),
         // Links that duplicate also lose, and pauses can make every attempt time out. Nearly no
         // liveness survives either, so a counterexample would tell the user nothing.
-        Assumption::NoDuplicates | Assumption::NoPauses => !required.class.is_progress(),
+        // Nor does it survive calls that all fail.
+        Assumption::NoDuplicates | Assumption::NoPauses | Assumption::NoFailedCalls => {
+            !required.class.is_progress()
+        }
         // The search with clocks proves nothing else.
-        Assumption::NoDrift => !required.class.is_progress(),
+        Assumption::NoDrift
+        | Assumption::DistinctReadings
+        | Assumption::NoClockJumps
+        | Assumption::BootTogether => !required.class.is_progress(),
         Assumption::ImmediateSelfMessages
         | Assumption::Fifo
         | Assumption::NoRestarts
@@ -179,7 +149,7 @@ fn test_rules(
 
     // A rule is needless only if every proof that may rely on it has been repeated without it.
     let mut are_needless = rules.iter().all(|rule| match rule {
-        Assumption::NoDuplicates | Assumption::NoPauses => {
+        Assumption::NoDuplicates | Assumption::NoPauses | Assumption::NoFailedCalls => {
             proofs.iter().all(|proof| is_tested(*rule, &proof.required))
         }
         // One restart is tried, which says nothing of more.

@@ -185,9 +185,10 @@ sections! {
         ///
         /// With drift, the rate of each clock varies by that much. With a pause, which may be any,
         /// a step ends up to so long after it is due, also between reading the clock and acting.
-        /// The skew is how far two clocks may be apart, and is needed to compare them. With this
-        /// option, timers keep to their durations under every timing, which then bounds only
-        /// messages.
+        /// The skew is how far two clocks may be apart, and is needed to compare them. Readings
+        /// are rounded down to the resolution. A restart sets a clock back by up to the jump, and
+        /// boots is how late a first boot may be. With this option, timers keep to their durations
+        /// under every timing, which then bounds only messages.
         clocks: Option<Clocks> = "BOUND,...",
         /// Whether messages can be lost
         ///

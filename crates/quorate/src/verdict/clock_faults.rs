@@ -1,4 +1,4 @@
-//! Puts into words the pauses, the drift and the skew that one run uses.
+//! Puts into words the late boots, the pauses and the wrong clocks that one run uses.
 //!
 //! The model only bounds them, so they are computed from the clocks in the trace.
 
@@ -32,11 +32,12 @@ struct Drift {
     ticks: i128,
 }
 
-/// Returns a phrase for each pause, drift and skew of a run whose model has these `clocks`.
+/// Returns a phrase for each late boot, jump, pause, drift and skew of a run whose model has these `clocks`.
 pub(super) fn phrases(trace: &Trace, clocks: ClockModel) -> Vec<String> {
     let offsets = Vec::from_iter((0..trace.header.n).map(|who| offsets(trace, who)));
 
-    let mut phrases = pauses(trace);
+    let mut phrases = boots_and_jumps(trace);
+    phrases.extend(pauses(trace));
     phrases.extend(drifts(trace, &offsets, clocks.drift_ppm.into()));
     // Without a stated skew nobody compares two clocks, so their distance causes nothing.
     phrases.extend(clocks.skew.and_then(|_| skew(&offsets, |who| trace.header.name(who))));
@@ -53,8 +54,18 @@ fn offsets(trace: &Trace, process: u16) -> Vec<Offset> {
     let planned =
         trace.header.time.as_ref().and_then(|time| time.plan.clocks.get(usize::from(process)));
     if let Some(clock) = planned.and_then(|points| Clock::through(points.clone())) {
-        readings.extend(clock.points().iter().filter(|(at, _)| *at < end));
+        let points = clock.points().iter();
+        readings.extend(points.filter(|(at, _)| *at < end && clock.set_back_at(*at) == 0));
         readings.push((end, clock.reading(end)));
+    }
+
+    // What a restart has set back is no drift.
+    for event in trace.events.iter().filter(|event| event.process == process) {
+        if let (EventKind::Step { ticks }, Some(since)) = (&event.kind, event.at) {
+            for (_, reading) in readings.iter_mut().filter(|(at, _)| *at >= since) {
+                *reading = reading.saturating_sub(*ticks);
+            }
+        }
     }
 
     readings.sort_unstable();
@@ -63,6 +74,27 @@ fn offsets(trace: &Trace, process: u16) -> Vec<Offset> {
         ahead: i128::from(reading) - i128::from(at),
     };
     readings.into_iter().map(offset).collect()
+}
+
+fn boots_and_jumps(trace: &Trace) -> Vec<String> {
+    let mut phrases = Vec::new();
+    for event in &trace.events {
+        let name = || trace.header.name(event.process);
+        match event.kind {
+            EventKind::Boot => {
+                phrases.push(format!("{} boots {} late", name(), ms(event.at.unwrap_or(0).into())));
+            }
+            EventKind::Step { ticks } => {
+                phrases.push(format!(
+                    "the clock of {} is set back by {}",
+                    name(),
+                    ms(-i128::from(ticks))
+                ));
+            }
+            _ => {}
+        }
+    }
+    phrases
 }
 
 fn pauses(trace: &Trace) -> Vec<String> {

@@ -30,7 +30,7 @@ use std::fmt::{self, Display};
 use quorate_catalogue::coverage::Covered;
 use quorate_checker::network::Termination;
 use quorate_kernel::any::{Modality, is_no_panic};
-use quorate_kernel::{Assumption, Faults, Inputs, Links, Process, TimeBound, Timing};
+use quorate_kernel::{Assumption, ClockModel, Faults, Inputs, Links, Process, TimeBound, Timing};
 use quorate_trace::Outcome;
 
 use crate::assumed::{Assumed, Unbounded};
@@ -72,6 +72,8 @@ pub struct Extent {
     pub unchanged: Vec<(&'static str, Vec<String>)>,
     /// The rules of the model that some proof may depend on.
     pub(crate) rules: Vec<Assumption>,
+    /// Those of them that neither the protocol nor the question names.
+    pub(crate) undeclared_rules: Vec<Assumption>,
 }
 
 /// A respect in which a verdict covers only some runs of the protocol. It displays as a phrase,
@@ -278,6 +280,12 @@ impl Extent {
         }
         // A guarantee is what the protocol assumes of a service that it calls.
         if report.is_clean() {
+            if let Some(databases) = &subject.databases {
+                let is_declared = databases.are_declared_serializable;
+                for role in (databases.roles)() {
+                    extent.assumes.push(Assumed::Serializable { role, is_declared });
+                }
+            }
             extent.assumes.extend(subject.guarantees.iter().cloned().map(Assumed::Guarantee));
         }
         extent
@@ -300,6 +308,9 @@ impl Extent {
     pub(crate) fn needed(&self) -> Vec<&'static str> {
         let mut needed =
             Vec::from_iter(self.only_if.iter().map(|condition| assumed(condition.assumption)));
+        if self.assumes.iter().any(Assumed::is_usually_false) {
+            needed.push("each call is one serializable transaction");
+        }
         // No protocol terminates in every run (Fischer, Lynch, Paterson 1985).
         if self.assumes.contains(&Assumed::Turns) {
             needed.push("processes take turns");
@@ -308,6 +319,17 @@ impl Extent {
             needed.extend(["a leader stays trusted", "early messages wait"]);
         }
         needed
+    }
+
+    /// Returns true if the verdict needs an assumption that nobody has declared.
+    pub fn is_conditional(&self) -> bool {
+        !self.only_if.is_empty() || self.assumes.iter().any(Assumed::is_usually_false)
+    }
+
+    /// Returns true if an assumption can change the reader's decision, so that even the shortest
+    /// verdict spells it out.
+    pub fn always_shows(&self, assumed: &Assumed) -> bool {
+        assumed.is_always_shown(&self.undeclared_rules)
     }
 
     /// Returns true if every proof covers any number of ballots, terms or rounds.
@@ -366,6 +388,9 @@ impl Extent {
 
         self.is_probabilistic = self.rules.contains(&Assumption::RandomChoices);
         for rule in &self.rules {
+            if asked.is_undeclared(*rule) {
+                self.undeclared_rules.push(*rule);
+            }
             if self.only_if.iter().all(|condition| condition.assumption != *rule) {
                 self.assumes.push(Assumed::Rule(*rule));
             }
@@ -548,6 +573,25 @@ fn relies_on(asked: &Experiment, proof: &Proof<'_>, coverage: &Covered, rule: As
             None => model.timing == Timing::Synchronous,
         },
         Assumption::NoDrift => model.clocks.is_some_and(|clocks| clocks.drift_ppm == 0),
+        Assumption::DistinctReadings => {
+            evidence.clock_use.has_reading
+                && model.clocks.is_some_and(|clocks| clocks.resolution_ticks == 0)
+        }
+        Assumption::NoClockJumps => {
+            evidence.clock_use.has_reading_around_restart
+                && model.clocks.is_some_and(|clocks| clocks.jump == TimeBound::ZERO)
+        }
+        // A pause of any length in the first boot is a late boot. And a single process is together
+        // with itself.
+        Assumption::BootTogether => {
+            let are_on_time = |clocks: ClockModel| {
+                clocks.boots == TimeBound::ZERO && clocks.pause != TimeBound::Any
+            };
+            evidence.clock_use.has_timed_boot
+                && asked.input_kinds().len() > 1
+                && model.clocks.is_some_and(are_on_time)
+        }
+        Assumption::NoFailedCalls => coverage.has_message() && asked.fails_calls() == Some(false),
         Assumption::NoRepeatedRequests => {
             let mut processes = (0..).map(Process).zip(asked.input_kinds());
             let may_lose_a_request = model.restarts

@@ -124,7 +124,7 @@ impl Report {
         let extent = &self.extent;
         let is_proved = self.leading_outcome() == Outcome::Proved;
         let is_bounded = is_proved && extent.is_within_bounds;
-        let needed = extent.needed();
+        let needed = if is_proved { extent.needed() } else { Vec::new() };
 
         let mut parts = Vec::new();
         let ballots = self.asked.descriptor.ballots;

@@ -139,12 +139,18 @@ impl Report {
             never_ran,
             unchanged,
             rules: _,
+            undeclared_rules: _,
         } = &self.extent;
 
         // The rules that a proof is known to need come first.
         let needed = only_if.iter().map(|condition| (Assumed::Rule(condition.assumption), true));
-        let others =
-            assumes.iter().map(|assumed| (assumed.clone(), assumed.is_condition_of_termination()));
+        let others = assumes.iter().map(|assumed| {
+            (assumed.clone(), assumed.is_condition_of_termination() || assumed.is_usually_false())
+        });
+        let untestable = assumes.iter().filter(|assumed| assumed.is_usually_false());
+        let untestable = untestable.map(
+            |assumed| json!({"assumes": assumed.to_string(), "violated": null, "reproduce": null}),
+        );
         let assumptions = Vec::from_iter(needed.chain(others));
         let gaps = Vec::from_iter(bounds.iter().chain(restrictions));
 
@@ -158,7 +164,7 @@ impl Report {
             ("gaps", gaps.into_iter().map(gap).collect()),
             ("assumes", assumptions.iter().map(|(assumed, _)| assumed.to_string()).collect()),
             ("assumptions", assumptions.iter().map(assumption).collect()),
-            ("only_if", only_if.iter().map(condition).collect()),
+            ("only_if", only_if.iter().map(condition).chain(untestable).collect()),
             ("lemmas", json!(lemmas)),
             ("sampled", json!(self.names(Outcome::NoViolation))),
             ("never_ran", rules.chain(never_ran.clone()).collect()),

@@ -73,6 +73,8 @@ pub enum Topic {
     /// The command that shows the counterexample of this item of
     /// [`Extent::only_if`](super::Extent).
     Counterexample(usize),
+    /// That a database is serializable, which nobody has declared.
+    Isolation,
     /// The assumptions that the proofs may or may not need.
     Assumptions,
     /// The rules and the code that no run has exercised.
@@ -350,7 +352,30 @@ impl Report {
             lines.push(Line::new(Topic::Counterexample(index), "", condition.question.command()));
         }
 
-        lines.extend(Line::list(Topic::Assumptions, "assumes", &extent.assumes, "; "));
+        let (doubtful, others): (Vec<_>, Vec<_>) =
+            extent.assumes.iter().partition(|assumed| assumed.is_usually_false());
+        for assumed in doubtful {
+            let text = format!(
+                "{assumed}. PostgreSQL and MySQL do not give that by default. If your database \
+                 does, write assumes = [\"serializable\"]."
+            );
+            lines.push(Line::new(Topic::Isolation, "only if", text));
+        }
+
+        // A short verdict spells out those that can change the reader's decision.
+        let (shown, folded): (Vec<_>, Vec<_>) =
+            others.into_iter().partition(|assumed| extent.always_shows(assumed));
+        if let Some(mut line) =
+            Line::list(Topic::Assumptions, "assumes", &[&shown[..], &folded].concat(), "; ")
+        {
+            if !shown.is_empty() {
+                line.brief = each(&shown, "; ", ToString::to_string);
+                if !folded.is_empty() {
+                    line.brief += &format!("; and {} more", folded.len());
+                }
+            }
+            lines.push(line);
+        }
         lines
     }
 

@@ -38,6 +38,8 @@ struct Handler {
     parent: usize,
     only_after: Option<bool>,
     trigger: Trigger,
+    /// Whether its parent sets its timer after the messages, and not before them.
+    is_set_last: bool,
     left: Operand,
     right: Operand,
     ms: i64,
@@ -51,6 +53,17 @@ struct Case {
     has_drift: bool,
     pause_ms: i64,
     skew_ms: i64,
+    resolution_ms: i64,
+    /// If this is given, the first two handlers are the boots, which may be late by so much.
+    /// Otherwise the first handler serves a request.
+    boots_ms: Option<i64>,
+}
+
+/// What a handler does after it has read its clock. Its process may pause before each effect.
+enum Effect {
+    Timer(usize, Trigger),
+    /// Its messages leave, and its new state can be seen.
+    Commit(Vec<(usize, Operand)>),
 }
 
 impl Case {
@@ -74,6 +87,7 @@ impl Case {
                 only_after: [None, None, None, Some(true), Some(false)][below(5)]
                     .filter(|_| index > 1),
                 trigger: [message, message, Trigger::After(ms), Trigger::At(operand, ms)][below(4)],
+                is_set_last: below(3) > 0,
                 left: operands[left],
                 right: operands[(left + 1 + below(2)) % 3],
                 ms: (below(4) as i64) * if left == 2 { 1 } else { -1 },
@@ -87,23 +101,49 @@ impl Case {
             has_drift: seed % 3 == 2,
             pause_ms: below(2) as i64,
             skew_ms: below(2) as i64,
+            resolution_ms: [0, 0, 1][below(3)],
+            boots_ms: [None, None, None, Some(0), Some(1), Some(3)][below(6)],
         }
     }
 
-    /// Returns the handlers that one triggers if its comparison has this answer.
-    fn children(&self, parent: usize, answer: bool) -> impl Iterator<Item = (usize, Trigger)> {
-        let all = self.handlers.iter().enumerate().skip(1);
-        all.filter(move |(_, it)| {
-            it.parent == parent && it.only_after.is_none_or(|only| only == answer)
-        })
-        .map(|(index, handler)| (index, handler.trigger))
+    fn of(setup: &Setup) -> Self {
+        Self::new(setup.text("case").and_then(|seed| seed.parse().ok()).unwrap_or(0))
+    }
+
+    /// Returns what a handler does, in order, if its comparison has this answer.
+    fn effects(&self, parent: usize, answer: bool) -> Vec<Effect> {
+        let (mut first, mut messages, mut last) = (Vec::new(), Vec::new(), Vec::new());
+        let roots = if self.boots_ms.is_some() { 2 } else { 1 };
+        for (index, child) in self.handlers.iter().enumerate().skip(roots) {
+            if child.parent != parent || child.only_after == Some(!answer) {
+                continue;
+            }
+            match child.trigger {
+                Trigger::Message(operand) => messages.push((index, operand)),
+                trigger if child.is_set_last => last.push(Effect::Timer(index, trigger)),
+                trigger => first.push(Effect::Timer(index, trigger)),
+            }
+        }
+
+        // Without a message, nothing shows the new state before the step has ended.
+        if messages.is_empty() {
+            first.append(&mut last);
+        }
+        first.push(Effect::Commit(messages));
+        first.append(&mut last);
+        first
     }
 
     fn question(&self, seed: u64) -> Question {
         let drift = if self.has_drift { 50 } else { 0 };
-        let clocks = format!("drift={drift}%,pause={}ms,skew={}ms", self.pause_ms, self.skew_ms);
+        let Self { pause_ms, skew_ms, resolution_ms, .. } = self;
+        let clocks = format!(
+            "drift={drift}%,pause={pause_ms}ms,skew={skew_ms}ms,resolution={resolution_ms}ms,\
+             boots={}ms",
+            self.boots_ms.unwrap_or(0)
+        );
         Question::new(2, 0)
-            .inputs(["0", "-"])
+            .inputs([if self.boots_ms.is_some() { "-" } else { "0" }, "-"])
             .set("case", seed)
             .max_crashes(0)
             .links(Links::Reliable)
@@ -121,8 +161,7 @@ struct Generated {
 
 impl Generated {
     fn run(&mut self, index: u8, received: Option<Instant>, cx: &mut Context<'_, Self>) {
-        let case =
-            Case::new(cx.config.text("case").and_then(|seed| seed.parse().ok()).unwrap_or(0));
+        let case = Case::of(cx.config);
         let handler = case.handlers[usize::from(index)];
         let (now, stored) = (cx.now(), self.stored);
         let value = |operand| match operand {
@@ -145,15 +184,20 @@ impl Generated {
         self.log.push((index, answer));
         self.stored = handler.stores.map(value).or(stored);
 
-        for (child, trigger) in case.children(index.into(), answer) {
-            match trigger {
-                Trigger::Message(operand) => {
-                    cx.send(Process(1 - cx.me.0), (child as u8, value(operand)))
+        for effect in case.effects(index.into(), answer) {
+            match effect {
+                Effect::Commit(messages) => {
+                    for (child, operand) in messages {
+                        cx.send(Process(1 - cx.me.0), (child as u8, value(operand)));
+                    }
                 }
-                Trigger::After(ms) => cx.set_timer(child as u8, 1_000 * ms as u64),
-                Trigger::At(operand, ms) => {
+                Effect::Timer(child, Trigger::After(ms)) => {
+                    cx.set_timer(child as u8, 1_000 * ms as u64)
+                }
+                Effect::Timer(child, Trigger::At(operand, ms)) => {
                     cx.set_timer_at(child as u8, value(operand) + 1_000 * ms as u64)
                 }
+                Effect::Timer(_, Trigger::Message(_)) => unreachable!("a message is no timer"),
             }
         }
     }
@@ -170,8 +214,12 @@ impl Protocol for Generated {
         Ok(setup.clone())
     }
 
-    fn start(_: &mut Context<'_, Self>) -> Self {
-        Self::default()
+    fn start(cx: &mut Context<'_, Self>) -> Self {
+        let mut process = Self::default();
+        if Case::of(cx.config).boots_ms.is_some() {
+            process.run(cx.me.0 as u8, None, cx);
+        }
+        process
     }
 
     fn on_input(&mut self, _: Value, cx: &mut Context<'_, Self>) {
@@ -188,19 +236,24 @@ impl Protocol for Generated {
 }
 
 /// A handler that is to run. Its times count down, in ticks of the grid.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
 struct Pending {
     handler: usize,
     process: usize,
     received: Option<i64>,
     /// What the clock must show, for a timer that is not due yet.
     deadline: Option<i64>,
+    /// Whether it is a timer that cannot be due yet, because its parent has not committed.
+    is_held: bool,
     /// Whether it was sent in this very tick.
     is_new: bool,
-    /// The ticks by which its step must end. They are `None` while its timer runs.
+    /// The ticks by which its step must end. They are `None` while its timer runs, and while its
+    /// message waits for a late boot.
     ticks_left: Option<i64>,
-    /// What it has read, once it has begun.
+    /// What it has read and what was stored, once it has begun.
     reading: Option<i64>,
+    stored: Option<i64>,
+    effects_done: usize,
 }
 
 /// A tick of the grid is two units of a clock, so that a drift of 50% gives whole units.
@@ -208,21 +261,9 @@ struct Pending {
 struct World {
     clocks: [i64; 2],
     stored: [Option<i64>; 2],
+    is_booting: [bool; 2],
     pending: Vec<Pending>,
     logs: Logs,
-}
-
-impl World {
-    /// Returns the world with all clocks and instants moved, so that the first clock shows 0.
-    fn since_now(&self) -> Self {
-        let mut world = self.clone();
-        let pending = world.pending.iter_mut();
-        let instants = pending.flat_map(|it| [&mut it.received, &mut it.deadline, &mut it.reading]);
-        for instant in instants.chain(&mut world.stored).flatten().chain(&mut world.clocks) {
-            *instant -= self.clocks[0];
-        }
-        world
-    }
 }
 
 struct Grid<'a> {
@@ -232,39 +273,73 @@ struct Grid<'a> {
 
 impl Grid<'_> {
     fn outcomes(&self) -> BTreeSet<Logs> {
-        let pause = self.case.pause_ms * self.ticks_per_ms;
-        let request = Pending {
-            handler: 0,
-            process: 0,
-            received: None,
-            deadline: None,
-            is_new: false,
-            ticks_left: Some(pause),
-            reading: None,
-        };
-        let skew = self.units(self.case.skew_ms);
-        let offsets = (-skew..=skew).step_by(2);
-        let first = |offset| World {
-            clocks: [0, offset],
-            pending: vec![request.clone()],
-            ..World::default()
-        };
-
-        let mut stack = Vec::from_iter(offsets.map(first));
+        let mut stack = self.first_worlds();
         let mut seen = HashSet::new();
         while let Some(world) = stack.pop() {
-            if seen.insert(world.since_now()) && !world.pending.is_empty() {
+            if seen.insert(self.since_now(&world)) && !world.pending.is_empty() {
                 stack.extend(self.ticks(&world));
                 stack.extend(
                     (0..world.pending.len()).filter_map(|index| self.advance(&world, index)),
                 );
             }
         }
-        seen.into_iter().map(|world| world.logs).collect()
+
+        // Predicates are evaluated once all boots have ended.
+        let booted = seen.into_iter().filter(|world| world.is_booting == [false; 2]);
+        booted.map(|world| world.logs).collect()
+    }
+
+    fn first_worlds(&self) -> Vec<World> {
+        let has_boots = self.case.boots_ms.is_some();
+        let late_ms = self.case.boots_ms.unwrap_or(0) + self.case.pause_ms;
+        let root = |process| Pending {
+            handler: process,
+            process,
+            ticks_left: Some(late_ms * self.ticks_per_ms),
+            ..Pending::default()
+        };
+
+        let skew = self.units(self.case.skew_ms);
+        let mut worlds = Vec::new();
+        for phase in (0..self.resolution()).step_by(2) {
+            for offset in (-skew..=skew).step_by(2) {
+                worlds.push(World {
+                    clocks: [phase, phase + offset],
+                    is_booting: [has_boots; 2],
+                    pending: (0..=usize::from(has_boots)).map(root).collect(),
+                    ..World::default()
+                });
+            }
+        }
+        worlds
     }
 
     fn units(&self, ms: i64) -> i64 {
         2 * self.ticks_per_ms * ms
+    }
+
+    fn resolution(&self) -> i64 {
+        self.units(self.case.resolution_ms).max(1)
+    }
+
+    fn rounded(&self, clock: i64) -> i64 {
+        clock - clock.rem_euclid(self.resolution())
+    }
+
+    fn pause(&self) -> i64 {
+        self.case.pause_ms * self.ticks_per_ms
+    }
+
+    /// Returns a world with all clocks and instants moved, so that the first clock reads 0.
+    fn since_now(&self, world: &World) -> World {
+        let now = self.rounded(world.clocks[0]);
+        let mut world = world.clone();
+        let instants = (world.pending.iter_mut())
+            .flat_map(|it| [&mut it.received, &mut it.deadline, &mut it.reading, &mut it.stored]);
+        for instant in instants.chain(&mut world.stored).flatten().chain(&mut world.clocks) {
+            *instant -= now;
+        }
+        world
     }
 
     /// Returns the worlds one tick later.
@@ -274,14 +349,13 @@ impl Grid<'_> {
         let after = |rates: [i64; 2]| {
             let mut next = world.clone();
             next.clocks = [0, 1].map(|who| world.clocks[who] + rates[who]);
-            for pending in &mut next.pending {
+            for pending in next.pending.iter_mut().filter(|pending| !pending.is_held) {
                 pending.is_new = false;
                 pending.ticks_left = pending.ticks_left.map(|ticks| ticks - 1);
                 let clock = next.clocks[pending.process];
                 if let Some(deadline) = pending.deadline.take_if(|deadline| *deadline <= clock) {
                     // A timer that is due between two ticks is not on the grid.
-                    let pause = self.case.pause_ms * self.ticks_per_ms;
-                    pending.ticks_left = Some(if deadline == clock { pause } else { -1 });
+                    pending.ticks_left = Some(if deadline == clock { self.pause() } else { -1 });
                 }
             }
             let is_in_time =
@@ -292,58 +366,86 @@ impl Grid<'_> {
         rates.into_iter().filter_map(after).collect()
     }
 
-    /// Lets a handler read its clock, or if it has done so, lets its step end.
+    /// Lets a handler read its clock, or if it has done so, lets its next effect take place.
     fn advance(&self, world: &World, index: usize) -> Option<World> {
-        let pause = self.case.pause_ms * self.ticks_per_ms;
+        let step = &world.pending[index];
+        let process = step.process;
+        let clock = world.clocks[process];
         let mut next = world.clone();
-        let Pending { handler: parent, process, received, reading, .. } = world.pending[index];
 
-        let Some(now) = reading else {
+        let Some(now) = step.reading else {
             let is_busy =
                 world.pending.iter().any(|it| it.process == process && it.reading.is_some());
-            let pending = &mut next.pending[index];
-            pending.reading = Some(world.clocks[process]);
-            pending.ticks_left = Some(pending.ticks_left?.min(pause));
-            return (!is_busy && !pending.is_new).then_some(next);
+            let is_before_boot = world.is_booting[process] && step.handler != process;
+            let begun = &mut next.pending[index];
+            (begun.reading, begun.stored) = (Some(self.rounded(clock)), world.stored[process]);
+            begun.ticks_left = Some(step.ticks_left?.min(self.pause()));
+            return (!is_busy && !is_before_boot && !step.is_new).then_some(next);
         };
 
-        let handler = self.case.handlers[parent];
+        let handler = self.case.handlers[step.handler];
         let value = |operand| match operand {
-            Operand::Stored => world.stored[process].unwrap_or(now),
-            Operand::Received => received.unwrap_or(now),
+            Operand::Stored => step.stored.unwrap_or(now),
+            Operand::Received => step.received.unwrap_or(now),
             Operand::Now => now,
         };
         let right = value(handler.right) + self.units(handler.ms);
         let answer = value(handler.left) < right + i64::from(!handler.is_strict);
-        next.pending.remove(index);
-        next.logs[process].push((parent as u8, answer));
-        next.stored[process] = handler.stores.map(value).or(world.stored[process]);
 
-        let clock = world.clocks[process];
-        for (handler, trigger) in self.case.children(parent, answer) {
-            let timer = |deadline: i64| Pending {
-                handler,
-                process,
-                received: None,
-                deadline: (deadline > clock).then_some(deadline),
-                is_new: false,
-                ticks_left: (deadline <= clock).then_some(pause),
-                reading: None,
-            };
-            next.pending.push(match trigger {
-                Trigger::After(ms) => timer(clock + self.units(ms)),
-                Trigger::At(operand, ms) => timer(value(operand) + self.units(ms)),
-                Trigger::Message(operand) => Pending {
+        let effects = self.case.effects(step.handler, answer);
+        next.pending[index].effects_done += 1;
+        if step.effects_done + 1 == effects.len() {
+            next.pending.remove(index);
+        }
+
+        match &effects[step.effects_done] {
+            &Effect::Timer(handler, trigger) => {
+                let deadline = match trigger {
+                    Trigger::After(ms) => clock + self.units(ms),
+                    Trigger::At(operand, ms) => value(operand) + self.units(ms),
+                    Trigger::Message(_) => unreachable!("a message is no timer"),
+                };
+                let deadline = Some(deadline);
+                let timer =
+                    Pending { handler, process, deadline, is_held: true, ..Pending::default() };
+                next.pending.push(timer);
+            }
+            Effect::Commit(messages) => {
+                next.logs[process].push((step.handler as u8, answer));
+                next.stored[process] = handler.stores.map(value).or(step.stored);
+                next.is_booting[process] = false;
+                next.pending.extend(messages.iter().map(|&(handler, operand)| Pending {
+                    handler,
                     process: 1 - process,
                     received: Some(value(operand)),
                     is_new: true,
-                    ticks_left: Some(DELAY_MS * self.ticks_per_ms + pause),
-                    ..timer(clock)
-                },
-            });
+                    ..Pending::default()
+                }));
+            }
+        }
+
+        let is_commit = |effect: &Effect| matches!(effect, Effect::Commit(_));
+        if effects[..=step.effects_done].iter().any(is_commit) {
+            self.release(&mut next, process);
         }
         next.pending.sort_by_key(|pending| pending.handler);
         Some(next)
+    }
+
+    /// Starts to count for the timers of a process, and for all messages that need not wait.
+    fn release(&self, world: &mut World, process: usize) {
+        for pending in &mut world.pending {
+            if pending.is_held && pending.process == process {
+                pending.is_held = false;
+                let has_expired = pending.deadline.take_if(|at| *at <= world.clocks[process]);
+                pending.ticks_left = has_expired.map(|_| self.pause());
+            }
+
+            let waits = world.is_booting[pending.process] && self.case.boots_ms > Some(0);
+            if pending.received.is_some() && !waits {
+                pending.ticks_left.get_or_insert(DELAY_MS * self.ticks_per_ms + self.pause());
+            }
+        }
     }
 }
 
@@ -399,6 +501,8 @@ fn the_search_has_the_outcomes_of_a_brute_force() {
 
             // Several messages within one millisecond need a finer grid. Whatever a coarser grid
             // has is real, so only a violation is looked for on the finer ones.
+            // A zone does not know that all rounded readings lie on one lattice.
+            let is_open = verdict.outcome == Outcome::Inconclusive && case.resolution_ms > 0;
             let mut is_real = real.contains(&logs);
             for (ticks_per_ms, outcomes) in &mut finer {
                 if is_violated && !is_real {
@@ -406,7 +510,10 @@ fn the_search_has_the_outcomes_of_a_brute_force() {
                     is_real = outcomes.get_or_insert_with(|| grid.outcomes()).contains(&logs);
                 }
             }
-            assert_eq!(is_violated, is_real, "seed {seed}: {case:?}\n{logs:?}\n{verdict}");
+            assert!(
+                is_violated == is_real || is_open,
+                "seed {seed}: {case:?}\n{logs:?}\n{verdict}"
+            );
         }
     }
 

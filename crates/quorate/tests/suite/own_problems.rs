@@ -90,6 +90,18 @@ fn a_client_waits_for_ever_only_if_the_tickets_run_out() {
 }
 
 #[test]
+fn an_invariant_sees_the_group_of_the_handlers_and_can_list_the_clients_too() {
+    let subject = protocol::<Tickets<2>>().invariant("no-majority-waits", |state| {
+        assert_eq!((state.group().n, state.everybody().count()), (1, 3));
+        2 * state.processes().filter(|it| it.waits).count() <= state.group().size()
+    });
+
+    let verdict = subject.check(&Question::new(1, 0)).expect("the question is valid");
+
+    assert_eq!(verdict.names(Outcome::Violated), ["no-majority-waits"], "{verdict}");
+}
+
+#[test]
 fn a_server_that_restarts_repeats_a_ticket() -> quorate::Result<()> {
     let (subject, question) =
         (protocol::<Tickets<2>>(), Question::new(1, 0).require("linearizability"));

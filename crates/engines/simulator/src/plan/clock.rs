@@ -14,14 +14,15 @@ const HORIZON: u64 = 1 << 40;
 /// last, it has the rate of true time. Without any point, it shows true time.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Clock {
-    /// True times and readings. Neither decreases.
+    /// True times and readings. The times never decrease. A reading decreases only where the clock
+    /// is set back, which takes no time.
     points: Vec<(u64, i64)>,
 }
 
 impl Clock {
     /// Creates the clock through these points, or returns `None` if it would run backwards.
     pub fn through(points: Vec<(u64, i64)>) -> Option<Self> {
-        let is_monotone = points.is_sorted_by(|a, b| a.0 <= b.0 && a.1 <= b.1);
+        let is_monotone = points.is_sorted_by(|a, b| a.0 == b.0 || a.0 < b.0 && a.1 <= b.1);
         is_monotone.then_some(Self { points })
     }
 
@@ -61,13 +62,24 @@ impl Clock {
         (i128::from(previous.1) + advance).clamp(i64::MIN.into(), i64::MAX.into()) as i64
     }
 
-    /// Returns the first true time at which the clock shows at least `reading`.
-    pub fn time_of(&self, reading: i64) -> u64 {
-        let next = self.points.partition_point(|(_, shown)| *shown < reading);
-        let previous = self.points.get(next.saturating_sub(1)).copied().unwrap_or_default();
+    /// Returns by how many ticks the clock is set back at a true time.
+    pub fn set_back_at(&self, at: u64) -> u64 {
+        let pairs = self.points.windows(2).filter(|pair| pair[1].0 == at && pair[1].1 < pair[0].1);
+        pairs.map(|pair| pair[0].1.abs_diff(pair[1].1)).sum()
+    }
+
+    /// Returns the first true time at which the clock shows at least `reading`. A clock that is set
+    /// back shows some readings twice, so only the stretch between the jumps around `now` counts.
+    pub fn time_of(&self, now: u64, reading: i64) -> u64 {
+        let mut stretches = self.points.chunk_by(|a, b| a.1 <= b.1);
+        let first = stretches.next().unwrap_or_default();
+        let points = stretches.rfind(|stretch| stretch[0].0 <= now).unwrap_or(first);
+
+        let next = points.partition_point(|(_, shown)| *shown < reading);
+        let previous = points.get(next.saturating_sub(1)).copied().unwrap_or_default();
         let advance = i128::from(reading) - i128::from(previous.1);
 
-        let passed = match self.points.get(next).filter(|_| next > 0) {
+        let passed = match points.get(next).filter(|_| next > 0) {
             Some((time, shown)) => {
                 let rise = i128::from(*shown) - i128::from(previous.1);
                 advance.saturating_mul((time - previous.0).into()).saturating_add(rise - 1) / rise
@@ -104,10 +116,13 @@ pub enum StepKind {
     Request(u32),
     /// The handler of the step that has begun runs, and its effects take place.
     End {
-        /// What the handler reads on its clock, in order.
+        /// What the clock is at whenever the handler reads it, in order.
         readings: Vec<i64>,
         /// The crash that cuts the step short, if there is one.
         crash: Option<MidStepCrash>,
+        /// The timers that the step has set before or after a pause, each with the true time at
+        /// which it is due.
+        moved_timers: Vec<(u32, u64)>,
     },
     /// The process stands still for so many ticks.
     Pause(u64),
@@ -127,8 +142,18 @@ mod tests {
 
         assert_eq!([0, 1_000, 2_000].map(|at| clock.reading(at)), [7, 1_107, 2_006]);
         for reading in 8..3_000 {
-            let at = clock.time_of(reading);
+            let at = clock.time_of(0, reading);
             assert!(clock.reading(at - 1) < reading && reading <= clock.reading(at), "{reading}");
         }
+    }
+
+    #[test]
+    fn a_clock_that_is_set_back_shows_a_reading_once_before_that_and_once_after() {
+        let clock = Clock::through(vec![(0, 0), (100, 100), (100, 30), (200, 130)]).unwrap();
+
+        assert_eq!([99, 100].map(|at| clock.reading(at)), [99, 30]);
+        assert_eq!([99, 100].map(|at| clock.set_back_at(at)), [0, 70]);
+        assert_eq!([0, 100].map(|now| clock.time_of(now, 50)), [50, 120]);
+        assert_eq!(Clock::through(vec![(0, 10), (1, 9)]), None);
     }
 }

@@ -302,7 +302,8 @@ fn step_record(step: &ScheduledStep) -> (u64, u16, StepRecord) {
         StepKind::Receive(id) => StepRecord::Receive(id.from.0, id.number),
         StepKind::Timer(number) => StepRecord::Timer(*number),
         StepKind::Request(number) => StepRecord::Request(*number),
-        StepKind::End { readings, crash } => StepRecord::End {
+        StepKind::End { readings, crash, moved_timers } => StepRecord::End {
+            moved_timers: moved_timers.clone(),
             readings: readings.clone(),
             crash: crash.as_ref().map(|cut| (cut.steps_before, cut.stored, numbers(&cut.reached))),
         },
@@ -321,7 +322,8 @@ fn step_from_record(record: &StepRecord, to: Process) -> StepKind {
         StepRecord::Receive(from, number) => StepKind::Receive(message(from, number)),
         StepRecord::Timer(number) => StepKind::Timer(*number),
         StepRecord::Request(number) => StepKind::Request(*number),
-        StepRecord::End { readings, crash } => StepKind::End {
+        StepRecord::End { readings, crash, moved_timers } => StepKind::End {
+            moved_timers: moved_timers.clone(),
             readings: readings.clone(),
             crash: crash.as_ref().map(|(steps_before, stored, reached)| MidStepCrash {
                 steps_before: *steps_before,

@@ -42,7 +42,8 @@ impl Randomness for PlannedRandomness<'_> {
 
     fn read_clock(&mut self, _: ClockReading) -> Option<Instant> {
         let at_end = self.clock?;
-        Some(engine::instant(0, self.readings.pop_front().unwrap_or(at_end)))
+        let ticks = self.readings.pop_front().unwrap_or(at_end);
+        Some(engine::instant(0, self.plan.model.clocks?.reading_at(ticks)))
     }
 
     fn ticks_until(&mut self, deadline: Instant) -> Option<u64> {

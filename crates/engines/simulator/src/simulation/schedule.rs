@@ -4,7 +4,9 @@
 //! timer or a message that is overdue each make the run *untimely*, and it then refutes nothing.
 //! The validator of traces checks the rates of the clocks.
 
-use quorate_kernel::{Effects, Observation, Observations, Process, Protocol, Timing};
+use quorate_kernel::{
+    ClockModel, Effects, Observation, Observations, Process, Protocol, TimeBound, Timing,
+};
 use quorate_trace::validator::ROUNDING_TICKS;
 use quorate_trace::{EventKind, LossCause};
 
@@ -57,7 +59,7 @@ impl<P: Protocol> Simulation<'_, P> {
             StepKind::Receive(id) if is_up && id.to == who => self.begin_message(*id)?,
             StepKind::Timer(number) => self.begin_timer(who, *number)?,
             StepKind::Request(number) if is_up => self.begin_request(who, *number)?,
-            StepKind::End { readings, crash } => {
+            StepKind::End { readings, crash, moved_timers } => {
                 let (event, since) = begun.take()?;
                 if since < self.now {
                     self.note(who, EventKind::Resume);
@@ -65,6 +67,10 @@ impl<P: Protocol> Simulation<'_, P> {
                 self.nodes[who.index()].pending_crash = crash.clone().map(|crash| (crash, 0));
                 self.readings = readings.iter().copied().collect();
                 self.step(who, event, effects);
+                self.nodes[who.index()].first_boot_end.get_or_insert(self.now);
+                for (number, due) in moved_timers {
+                    self.move_timer(who, *number, *due)?;
+                }
 
                 let is_as_planned = self.nodes[who.index()].pending_crash.is_none();
                 return (is_as_planned && self.readings.is_empty()).then_some(());
@@ -101,11 +107,42 @@ impl<P: Protocol> Simulation<'_, P> {
 
     fn begin_boot(&mut self, who: Process) -> HandlerEvent<P> {
         let node = &self.nodes[who.index()];
+        let set_back = node.clock.as_ref().map_or(0, |clock| clock.set_back_at(self.now));
         if node.has_booted {
             self.note(who, EventKind::Restart { records: node.host.records() });
             self.observe(who, |observations, now| observations.restarted(who, now));
+            if set_back > 0 {
+                self.note(who, EventKind::Step { ticks: 0_i64.saturating_sub_unsigned(set_back) });
+            }
+        } else if self.now > 0 {
+            self.note(who, EventKind::Boot);
         }
         HandlerEvent::Boot
+    }
+
+    /// Returns the index of a running timer, which its process has set as the `number`-th.
+    fn running_timer(&self, who: Process, number: u32) -> Option<usize> {
+        let settings = self.timers_set.as_ref()?;
+        self.nodes[who.index()].timers.iter().position(|(_, _, generation)| {
+            settings.iter().any(|setting| (setting.0, setting.1) == (*generation, number))
+        })
+    }
+
+    /// Makes a timer due at another time, because a pause lies between the moment at which it was
+    /// set and the other effects of its step. Returns `None` if no pause is that long.
+    fn move_timer(&mut self, who: Process, number: u32, due: u64) -> Option<()> {
+        let model = self.plan.model.clocks?;
+        let index = self.running_timer(who, number)?;
+        let (_, usual_due, _) = &mut self.nodes[who.index()].timers[index];
+
+        // The clock may be fast during the pause, and slow when the timer is due.
+        let drift = u128::from(model.drift_ppm);
+        let moved = u128::from(due.abs_diff(*usual_due).saturating_sub(ROUNDING_TICKS));
+        let is_possible = model.pause.ticks().is_none_or(|pause| {
+            moved * (1_000_000 - drift) <= u128::from(pause) * (1_000_000 + drift)
+        });
+        *usual_due = due;
+        is_possible.then_some(())
     }
 
     fn begin_message(&mut self, id: MessageId) -> Option<HandlerEvent<P>> {
@@ -123,12 +160,8 @@ impl<P: Protocol> Simulation<'_, P> {
     }
 
     fn begin_timer(&mut self, who: Process, number: u32) -> Option<HandlerEvent<P>> {
-        let settings = self.timers_set.as_ref()?;
-        let timers = &mut self.nodes[who.index()].timers;
-        let index = timers.iter().position(|(_, _, generation)| {
-            settings.iter().any(|setting| (setting.0, setting.1) == (*generation, number))
-        })?;
-        let (timer, due, _) = timers.swap_remove(index);
+        let index = self.running_timer(who, number)?;
+        let (timer, due, _) = self.nodes[who.index()].timers.swap_remove(index);
 
         let action = P::as_action(&timer);
         self.outcome.is_untimely |= action.is_none() && self.now + ROUNDING_TICKS < due;
@@ -155,7 +188,7 @@ impl<P: Protocol> Simulation<'_, P> {
     /// Returns true if a timer or a message waits although even the longest pause is over.
     fn has_overdue_event(&self) -> bool {
         let model = &self.plan.model;
-        let Some(pause) = model.clocks.and_then(|clocks| clocks.pause.ticks()) else {
+        let Some(ClockModel { pause: TimeBound::Ticks(pause), boots, .. }) = model.clocks else {
             return false;
         };
         let is_overdue = |due: u64| self.now > due.saturating_add(pause + ROUNDING_TICKS);
@@ -169,8 +202,14 @@ impl<P: Protocol> Simulation<'_, P> {
         model.timing == Timing::Synchronous
             && self.held.iter().any(|event| match event {
                 QueuedEvent::Message { id, sent_at, duplicate: false, .. } => {
-                    self.nodes[id.to.index()].incarnation == 0
-                        && is_overdue(sent_at + model.delay_ticks)
+                    // It waits for a receiver that boots late.
+                    let receiver = &self.nodes[id.to.index()];
+                    let ready =
+                        if boots > TimeBound::ZERO { receiver.first_boot_end } else { Some(0) };
+                    receiver.incarnation == 0
+                        && ready.is_some_and(|ready| {
+                            is_overdue(ready.max(*sent_at) + model.delay_ticks)
+                        })
                 }
                 _ => false,
             })

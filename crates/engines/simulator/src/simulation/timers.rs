@@ -104,7 +104,7 @@ fn set_timer<P: Protocol>(
             None => match &node.clock {
                 Some(clock) => {
                     let deadline = clock.reading(now).saturating_add_unsigned(ticks);
-                    clock.time_of(deadline).saturating_sub(now)
+                    clock.time_of(now, deadline).saturating_sub(now)
                 }
                 None => real_ticks(ticks, node.drift_ppm),
             },

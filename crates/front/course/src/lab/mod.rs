@@ -271,7 +271,7 @@ impl Answer {
             }
             run => run?,
         };
-        let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
+        let Extent { bounds, restrictions, .. } = &verdict.extent;
         let outcome = verdict.leading_outcome();
         let judged = verdict.requirements.iter().filter(|judged| judged.outcome == outcome);
         Ok(Self {
@@ -280,7 +280,8 @@ impl Answer {
             scope: scope(verdict),
             headline: headline(verdict, run.as_ref()),
             details,
-            is_limited: !(bounds.is_empty() && restrictions.is_empty() && only_if.is_empty()),
+            is_limited: !(bounds.is_empty() && restrictions.is_empty())
+                || verdict.extent.is_conditional(),
             run,
         })
     }

@@ -124,6 +124,7 @@ fn fault_event(scene: &TraceIndex<'_>, event: &Event) -> String {
         EventKind::Crash { reached, within, forgotten } => {
             crash(scene, reached, within.as_ref(), *forgotten)
         }
+        EventKind::Boot => "boots".into(),
         EventKind::Restart { records } => {
             format!("restarts with {}", counted(u64::from(*records), "record"))
         }

@@ -138,6 +138,7 @@ fn event_record(scene: &TraceIndex<'_>, at: usize, event: &Event) -> String {
         EventKind::Duplicate { from, sent } => ("again", Some(from), message_text(*sent)),
         EventKind::Output { value } => ("output", None, value.as_str()),
         EventKind::Request { request, .. } => ("request", None, request.as_str()),
+        EventKind::Boot => ("boot", None, ""),
         EventKind::Restart { .. } => ("restart", None, ""),
         EventKind::Pause { .. } => ("pause", None, ""),
         EventKind::Resume => ("resume", None, ""),

@@ -163,7 +163,7 @@ fn trigger_style(scene: &TraceIndex<'_>, step: &AtomicStep<'_>) -> TextStyle {
                 TextStyle::Plain
             }
         }
-        EventKind::Restart { .. } | EventKind::Heal { .. } => TextStyle::Good,
+        EventKind::Boot | EventKind::Restart { .. } | EventKind::Heal { .. } => TextStyle::Good,
         EventKind::Timer { .. } | EventKind::Request { .. } | EventKind::Input { .. } => {
             TextStyle::Plain
         }

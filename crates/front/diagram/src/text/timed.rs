@@ -236,6 +236,7 @@ impl<'a> TextDiagram<'a, '_> {
     ) {
         let (mark, ink, meaning, order) = match &event.kind {
             EventKind::Crash { .. } => (symbols::CRASH, TextStyle::Fault, "crashes", 4),
+            EventKind::Boot => (symbols::RESTART, TextStyle::Good, "boots", 9),
             EventKind::Restart { .. } => (symbols::RESTART, TextStyle::Good, "restarts", 9),
             // With clocks, a pause is a bar beside the lifeline.
             EventKind::Pause { .. } if self.time_columns.is_some() => {

@@ -74,9 +74,16 @@ impl<'a, P: 'static> State<'a, P> {
         self.observed.record(CoveragePoint::Code(points));
     }
 
-    /// Returns the number of processes, with those in roles, and the number of tolerated faults.
+    /// Returns n and f as handlers see them in [`Context::group`](crate::Context::group). Processes
+    /// in roles do not count.
     pub fn group(&self) -> Group {
-        self.observed.group
+        let all = self.observed.group;
+        Group { n: all.n - self.observed.shared.nonmembers, ..all }
+    }
+
+    /// Returns the members of the group, and then the processes in roles.
+    pub fn everybody(&self) -> impl Iterator<Item = Process> + use<P> {
+        self.observed.group.processes()
     }
 
     /// Returns the parameters that the question sets, as pairs of key and value.
@@ -93,9 +100,9 @@ impl<'a, P: 'static> State<'a, P> {
         }
     }
 
-    /// The states of the processes that are up and not Byzantine, in order.
+    /// The states of the processes that are up and not Byzantine, in order, with those in roles.
     pub fn processes(&self) -> impl Iterator<Item = &'a P> {
-        self.group().processes().filter_map(|who| self.process(who))
+        self.everybody().filter_map(|who| self.process(who))
     }
 }
 
@@ -285,6 +292,8 @@ struct PropertyCheckSettings {
     keeps_messages: bool,
     keeps_order: bool,
     restarts: bool,
+    /// The number of processes in roles.
+    nonmembers: u16,
     coverage: Option<Arc<dyn Coverage>>,
     settings: Arc<[(String, String)]>,
     /// Whether something was observed since the properties were evaluated: only within a step.
@@ -357,6 +366,7 @@ impl StateObservations {
             settings: instrumentation.settings.as_slice().into(),
             keeps_order: instrumentation.fifo && !instrumentation.keeps_messages,
             restarts: instrumentation.restarts,
+            nonmembers: instrumentation.nonmembers,
             coverage: instrumentation.coverage.clone(),
             is_stale: false,
             uses_history: None,

@@ -25,9 +25,14 @@ struct Clock {
 
 pub(super) fn validate(trace: &Trace, model: ClockModel, delay_ticks: u64) -> Result<(), String> {
     let mut clocks = alloc::vec![None; trace.header.n.into()];
+    let mut boot_times = alloc::vec![0; trace.header.n.into()];
     for event in &trace.events {
+        let boot_time = &mut boot_times[usize::from(event.process)];
+        if event.kind == EventKind::Boot {
+            *boot_time = event.at.unwrap_or(0);
+        }
         check_clock(event, model, &mut clocks)
-            .and_then(|()| check_lateness(trace, event, model, delay_ticks))
+            .and_then(|()| check_lateness(trace, event, model, delay_ticks, *boot_time))
             .map_err(|why| format!("event {} at p{}: {why}", event.i, event.process))?;
     }
     Ok(())
@@ -50,7 +55,14 @@ fn check_clock(
         let gain = (clock.reading - last.reading - passed) * 1_000_000;
         clock.ahead = (last.ahead + gain - drift * passed).max(0);
         clock.behind = (last.behind - gain - drift * passed).max(0);
-        require(clock.reading >= last.reading, "its clock runs backwards")?;
+
+        // What a restart sets back does not count as drift.
+        if matches!(event.kind, EventKind::Restart { .. }) && model.jump > TimeBound::ZERO {
+            let jump = model.jump.ticks().map_or(i128::MAX, |jump| i128::from(jump) * 1_000_000);
+            clock.behind = (clock.behind - jump).max(0);
+        } else {
+            require(clock.reading >= last.reading, "its clock runs backwards")?;
+        }
         require(clock.ahead.max(clock.behind) <= rounding, "its clock drifts more than it may")?;
     }
 
@@ -72,6 +84,7 @@ fn check_lateness(
     event: &Event,
     model: ClockModel,
     delay_ticks: u64,
+    boot_time: u64,
 ) -> Result<(), String> {
     let Some(pause) = model.pause.ticks() else { return Ok(()) };
     let longest = pause.saturating_add(ROUNDING_TICKS);
@@ -79,10 +92,19 @@ fn check_lateness(
 
     match event.kind {
         EventKind::Pause { ticks } => require(ticks <= longest, "it pauses longer than it may"),
+        EventKind::Boot => {
+            let latest = model.boots.ticks().map_or(u64::MAX, |due| due.saturating_add(longest));
+            require(boot_time <= latest, "it boots later than it may")
+        }
         EventKind::Receive { sent, .. } | EventKind::Duplicate { sent, .. }
             if trace.header.model.timing == Timing::Synchronous =>
         {
-            let delay = trace.events.get(sent as usize).map_or(0, since);
+            let mut delay = trace.events.get(sent as usize).map_or(0, since);
+            // A message waits for the end of a late boot, in which its receiver may pause too.
+            if model.boots > TimeBound::ZERO {
+                let booted = boot_time.saturating_add(pause);
+                delay = delay.min(event.at.unwrap_or(0).saturating_sub(booted));
+            }
             require(delay <= delay_ticks.saturating_add(longest), "its message is overdue")
         }
         _ => Ok(()),

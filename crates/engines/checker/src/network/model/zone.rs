@@ -31,8 +31,10 @@ impl Bound {
         self.0 >> 1
     }
 
+    /// Returns the bound on the sum of two differences.
     #[inline]
-    fn plus(self, other: Self) -> Self {
+    #[must_use]
+    pub fn plus(self, other: Self) -> Self {
         let (Self(a), Self(b)) = (self, other);
         if a == i64::MAX || b == i64::MAX { Self::NONE } else { Self(a + b - ((a | b) & 1)) }
     }

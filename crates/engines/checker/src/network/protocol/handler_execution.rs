@@ -124,6 +124,47 @@ impl<P: Protocol> StepExecution<P> {
     }
 }
 
+/// Drops the executions of a fair action in which the adversary makes it do nothing, although it
+/// could do something. They would count as taking the action, which in TLA+ they do not. No state is
+/// lost, because each leads back to the state `before`.
+fn drop_idle_choices<P: Protocol>(
+    executions: &mut Vec<(StepExecution<P>, TransitionChoices)>,
+    before: &RunningProcessState<P>,
+) {
+    let is_idle = |execution: &StepExecution<P>| {
+        // An action that stays enabled sets its own timer again.
+        let is_silent = |handler: &HandlerEffects<P>| {
+            let mut timers = handler.timers_set.iter();
+            handler.sends.is_empty()
+                && handler.outputs.is_empty()
+                && timers.all(|timer| P::as_action(timer).is_some())
+        };
+        execution.after == *before && execution.handlers.iter().all(is_silent)
+    };
+    let mut effective = Vec::new();
+    for (index, (execution, _)) in executions.iter().enumerate() {
+        if !is_idle(execution) {
+            effective.push((index, execution.draws.clone()));
+        }
+    }
+
+    let mut index = 0;
+    executions.retain(|(execution, _)| {
+        // Executions are sorted by their draws, so a neighbour shares the longest prefix with it.
+        let next = effective.partition_point(|(position, _)| *position < index);
+        index += 1;
+        let neighbours = effective[next.saturating_sub(1)..].iter().take(2);
+        let shared =
+            |draws: &[Draw]| execution.draws.iter().zip(draws).take_while(|(a, b)| a == b).count();
+        let Some(last_chance) = neighbours.map(|(_, draws)| shared(draws)).max() else {
+            return true;
+        };
+
+        // If chance has made the action idle, it has an effect in the end anyway.
+        execution.draws.get(last_chance).is_none_or(|draw| draw.is_random)
+    });
+}
+
 /// Returns the lexicographically next sequence of random choices to try after these draws, or
 /// `None` after the last.
 fn advance(draws: &[Draw]) -> Option<Vec<u32>> {
@@ -185,7 +226,12 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                 executions.into_iter().flat_map(interrupt).collect()
             }
             event => {
-                let executions = self.event_executions(local_state, up, event);
+                let mut executions = self.event_executions(local_state, up, event);
+                if let ProcessEvent::Timer { timer, .. } = event
+                    && P::as_action(timer).is_some_and(|action| action.is_fair())
+                {
+                    drop_idle_choices(&mut executions, up);
+                }
                 let completed_step = |(execution, details)| {
                     self.completed_step(source, local_state, event, execution, details)
                 };

@@ -145,6 +145,10 @@ pub(super) fn lifeline(
                     pen.line(class, [since, y, placed.x, y]);
                     (since, up) = (placed.x, matches!(event.kind, EventKind::Restart { .. }));
                 }
+                EventKind::Boot => {
+                    pen.line("dead", [since, y, placed.x, y]);
+                    since = placed.x;
+                }
                 EventKind::Pause { .. } => pauses.push((placed, event)),
                 _ => {}
             }
@@ -196,7 +200,7 @@ pub(super) fn step(
     shapes::open_all(pen, step.events.iter().map(|(at, _)| *at), &step_tooltip(scene, placed));
     if has(|what| matches!(what, EventKind::Crash { .. })) {
         pen.cross("crash", x, y, 7);
-    } else if has(|what| matches!(what, EventKind::Restart { .. })) {
+    } else if has(|what| matches!(what, EventKind::Boot | EventKind::Restart { .. })) {
         pen.path("rise", &format!("M{x},{y} l-5,8 h10 z"));
     } else if has(|what| matches!(what, EventKind::Timer { .. })) {
         shapes::timer(pen, x, y);

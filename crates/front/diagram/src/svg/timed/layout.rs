@@ -279,6 +279,7 @@ impl<'a> TimedLayout<'a> {
                 EventKind::Timer { timer, .. } => {
                     ("note", short_label(timer.trim_start_matches("timer ")), side)
                 }
+                EventKind::Boot => ("up", String::from("boots"), side),
                 EventKind::Restart { records } => {
                     ("up", format!("restarts: {records} stored"), side)
                 }

@@ -10,7 +10,7 @@
 //! copy of the whole process, in which only that part's variables are up to date.
 
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Lemma, Process, Protocol, Snapshot};
+use quorate_kernel::{Group, Lemma, Process, Protocol, Snapshot};
 use rustc_hash::FxHashSet;
 
 use super::numbering::product;
@@ -52,10 +52,11 @@ impl Lemmas {
             }
 
             let snapshots = Vec::from_iter(state.iter().map(|id| self.snapshots[*id].clone()));
+            let n = question.group.n - question.scope.roles.nonmembers();
             for (lemma, has_held) in &mut self.lemmas {
                 system.graph.work.done += Work::CALL + Work::STATE * question.scope.step_cost;
                 if *has_held {
-                    *has_held = (lemma.holds)(&snapshots, question.group);
+                    *has_held = (lemma.holds)(&snapshots, Group { n, ..question.group });
                 }
             }
         }
