@@ -129,13 +129,19 @@ def own_uses(cls: type, name: str) -> tuple[list[Place], bool]:
             continue
 
         receiver = None
+        is_augmented = False
         for instruction, place in instructions(code):
             operation, operand = instruction.opname, instruction.argval
             if receiver == code.co_varnames[0] and operand == name:
-                is_assigned |= operation == "STORE_ATTR"
+                is_assigned |= operation == "STORE_ATTR" or is_augmented
                 if operation in ("LOAD_ATTR", "LOAD_METHOD"):
                     reads.append(place)
-            if operation != "EXTENDED_ARG":
+
+            # `self.name += 1` copies its receiver before it reads the attribute.
+            if operation in ("COPY", "DUP_TOP"):
+                is_augmented = True
+            elif operation != "EXTENDED_ARG":
+                is_augmented = False
                 # From Python 3.13 on, one instruction may name two variables.
                 is_variable = "LOAD_FAST" in operation or operation == "LOAD_DEREF"
                 receiver = operand[-1] if is_variable and type(operand) is tuple else operand

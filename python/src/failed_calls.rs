@@ -1,7 +1,8 @@
 //! Lets a call of a service fail with an error of its connection (`_failed_calls.py`).
 //!
 //! The error travels like a reply, and the service decides on it. So it means the same to a caller
-//! whether that is compiled or replayed.
+//! whether that is compiled or replayed. The decision is random, so that a caller which tries again
+//! succeeds in the end.
 
 use quorate::kernel::{Context, Process};
 
@@ -40,7 +41,7 @@ pub(crate) fn fails_unserved<Q: PythonProblem>(
     };
 
     let failures = &table.declaration.failed_replies;
-    let Some(way) = cx.any_of(1 + failures.len() as u32).checked_sub(1) else { return false };
+    let Some(way) = cx.choose(1 + failures.len() as u32).checked_sub(1) else { return false };
     cx.send(caller, reply_to(call, &failures[way as usize].get().0));
     true
 }
@@ -53,7 +54,7 @@ pub(crate) fn as_sent<Q: PythonProblem>(
     let table = &cx.config.0;
     if table.fails_calls
         && let Some(call) = fields(message, "(reply)")
-        && cx.any_of(2) == 1
+        && cx.choose(2) == 1
     {
         let reset = table.declaration.failed_replies.last().expect("calls can fail");
         return reply_to(call, &reset.get().0);

@@ -198,7 +198,7 @@ def test_a_proof_says_if_it_needs_processes_that_boot_together():
     assert q.check(Failover, clocks=q.Clocks(boots=49.99)).proved
     verdict = replayed_violation(Failover, clocks=q.Clocks(boots=50.01))
     events = map(json.loads, verdict.trace.splitlines()[1:])
-    assert any(event.get("kind") == "boot" for event in events)
+    assert any(event.get("event") == "boot" for event in events)
 
 
 class Pinged(q.Service):

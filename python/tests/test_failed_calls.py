@@ -85,6 +85,33 @@ def test_a_refused_call_has_not_run():
     assert q.check(Careful, set={"calls_fail": 1}).proved
 
 
+def test_liveness_needs_a_handler_that_tries_again():
+    class GivingUp(Retrying):
+        is_paid = False
+        attempts = range(1)
+
+        async def on_input(self):
+            for _ in self.attempts:
+                try:
+                    await self.bank.pay()
+                except ConnectionRefusedError:
+                    continue
+                except ConnectionResetError:
+                    pass
+                self.is_paid = True
+
+        def eventually_always_paid(self):
+            return self.is_paid
+
+    class Persistent(GivingUp):
+        async def on_input(self):
+            while not self.is_paid:
+                await super().on_input()
+
+    assert "only if no call fails" in str(q.check(GivingUp))
+    assert q.check(Persistent).proved
+
+
 def test_a_design_can_assume_that_no_call_fails():
     class Assuming(Retrying):
         assumes = ["no-failed-calls"]

@@ -235,7 +235,8 @@ pub(crate) enum OpenReason {
     Untimely,
     #[display(
         "the search approximates clocks, and has found a violation for which it has no real \
-        times, so it may not be a bug: try a smaller drift or skew, or a larger margin"
+        times, so it may not be a bug: try a smaller drift, skew or resolution, or a larger \
+        margin"
     )]
     NoRealTimes,
     #[display("with clocks, only random runs check it, and a check with bounds makes none")]

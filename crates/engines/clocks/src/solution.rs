@@ -230,8 +230,10 @@ impl Constraints {
                 }
             }
             if is_stable {
+                // Raising may have moved the start of the run, or a reading off its tick.
                 let mut readings = self.rounded_readings.iter().map(|point| values[clock(*point)]);
-                return readings.all(|ticks| model.reading_at(ticks) == ticks).then_some(values);
+                let are_on_ticks = readings.all(|ticks| model.reading_at(ticks) == ticks);
+                return (values[time(0)] == 0 && are_on_ticks).then_some(values);
             }
         }
         None

@@ -118,10 +118,7 @@ fn is_tested(rule: Assumption, required: &Required) -> bool {
         Assumption::RandomChoices => required.class.is_liveness(),
         // Links that duplicate also lose, and pauses can make every attempt time out. Nearly no
         // liveness survives either, so a counterexample would tell the user nothing.
-        // Nor does it survive calls that all fail.
-        Assumption::NoDuplicates | Assumption::NoPauses | Assumption::NoFailedCalls => {
-            !required.class.is_progress()
-        }
+        Assumption::NoDuplicates | Assumption::NoPauses => !required.class.is_progress(),
         // The search with clocks proves nothing else.
         Assumption::NoDrift
         | Assumption::DistinctReadings
@@ -130,7 +127,8 @@ fn is_tested(rule: Assumption, required: &Required) -> bool {
         Assumption::ImmediateSelfMessages
         | Assumption::Fifo
         | Assumption::NoRestarts
-        | Assumption::NoRepeatedRequests => true,
+        | Assumption::NoRepeatedRequests
+        | Assumption::NoFailedCalls => true,
     }
 }
 
@@ -149,7 +147,7 @@ fn test_rules(
 
     // A rule is needless only if every proof that may rely on it has been repeated without it.
     let mut are_needless = rules.iter().all(|rule| match rule {
-        Assumption::NoDuplicates | Assumption::NoPauses | Assumption::NoFailedCalls => {
+        Assumption::NoDuplicates | Assumption::NoPauses => {
             proofs.iter().all(|proof| is_tested(*rule, &proof.required))
         }
         // One restart is tried, which says nothing of more.

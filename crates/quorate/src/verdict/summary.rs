@@ -591,7 +591,7 @@ fn faults_of_run(trace: &Trace) -> String {
             | EventKind::FlipRecord { .. }
             | EventKind::Send { flipped: Some(_), .. } => "flipped bit",
             EventKind::Pause { .. } if clocks.is_none() => "pause",
-            EventKind::Step { .. } | EventKind::Drift { .. } => "wrong clock",
+            EventKind::Step { .. } | EventKind::Drift { .. } if clocks.is_none() => "wrong clock",
             EventKind::Cut { .. } => "partition",
             _ => continue,
         };
