@@ -97,7 +97,10 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
     predicates = [function for functions in methods.values() for function in functions.values()]
     subject.coverage.refuse_always_true(predicates, in_handlers=not subject.is_graded)
 
-    properties = [Property(subject, drivers, name, by_role) for name, by_role in methods.items()]
+    names = {cls: _names_of_methods(cls, subject) for cls in subject.classes}
+    properties = [
+        Property(subject, drivers, name, by_role, names) for name, by_role in methods.items()
+    ]
     counts = collections.Counter(stated.name for stated in properties)
     for stated in properties:
         if counts[stated.name] > 1:
@@ -112,6 +115,16 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
     subject.coverage.add_uncalled(lookalikes)
     subject.coverage.watch_exceptions(predicates)
     return properties
+
+
+def _names_of_methods(cls: type, subject: Declaration) -> set[str]:
+    """Returns the names that a predicate can read from a process without getting any state."""
+    methods = {name for name in dir(cls) if hasattr(inspect.getattr_static(cls, name), "__get__")}
+    # A class may keep a `now` of its own in its state.
+    if "now" in subject.inspection.assigned:
+        methods.discard("now")
+    # These expose all attributes at once.
+    return methods - {"__dict__", "__reduce_ex__", "__getstate__"}
 
 
 def _is_predicate(name: str, member: Any, role: RoleClass, subject: Declaration) -> bool:
@@ -266,7 +279,12 @@ class Property:
     """The methods with one name, such as `invariant_mutex`. `properties.rs` reads it."""
 
     def __init__(
-        self, subject: Declaration, drivers: Drivers, method: str, functions: dict[RoleClass, Any]
+        self,
+        subject: Declaration,
+        drivers: Drivers,
+        method: str,
+        functions: dict[RoleClass, Any],
+        names_of_methods: dict[type, set[str]],
     ) -> None:
         self._subject = subject
         self._drivers = drivers
@@ -292,7 +310,7 @@ class Property:
 
         self._add_points()
         self._choose_view()
-        self._views = {cls: self._view_class(cls) for cls in subject.classes}
+        self._views = {cls: self._view_class(cls, names) for cls, names in names_of_methods.items()}
         self._check()
         #: For a proof for all ballots: how many outputs show any violation, or 0 and the reason.
         self.witnesses = self._count_witnesses()
@@ -470,20 +488,12 @@ class Property:
         """Returns true if a failed assertion means that it is violated. Other kinds must return."""
         return self.kind not in ("leads_to", "reachable")
 
-    def _view_class(self, cls: type) -> type:
+    def _view_class(self, cls: type, methods: set[str]) -> type:
         """Returns the subclass whose instances the predicate gets in place of the processes.
 
         It notes each attribute that is read and was not given, even if `hasattr` or a default in
         the class would hide that. It also stops a read of what a crash has lost.
         """
-        methods = {
-            name for name in dir(cls) if hasattr(inspect.getattr_static(cls, name), "__get__")
-        }
-        # A class may keep a `now` of its own in its state.
-        if "now" in self._subject.inspection.assigned:
-            methods.discard("now")
-        # These expose all attributes at once.
-        methods -= {"__dict__", "__reduce_ex__", "__getstate__"}
 
         def is_volatile(name: str) -> bool:
             is_constant = hasattr(cls, name) and name not in self._subject.inspection.assigned
