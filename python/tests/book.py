@@ -35,7 +35,7 @@ def save_programs(page, folder):
     if not unnamed:
         return None
 
-    # A handler that waits needs its source, so the program must be a file.
+    # A proof needs the source, so the program must be a file.
     program = folder / f"{page.parent.name}_{page.stem}.py".replace("-", "_")
     program.write_text("\n".join(unnamed), "utf-8")
     return program

@@ -276,9 +276,10 @@ def test_liveness_with_retries_and_restarts_is_proved_within_bounds(check):
     assert verdict.proved and verdict.within_bounds and "1 restart" in verdict.bounds, verdict
 
 
-def test_a_class_needs_no_module():
-    names = {"q": q}
-    exec(BASE, names)
+def test_a_class_needs_no_module(write):
+    file = write(BASE)
+    names = {}
+    exec(compile(file.read_text(), file, "exec"), names)
     assert q.check(names["Base"], n=2).proved
 
 

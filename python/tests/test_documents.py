@@ -2,6 +2,7 @@
 
 import doctest
 import re
+import runpy
 
 import nbclient
 import nbformat
@@ -17,18 +18,25 @@ EXAMPLES = {re.findall(r"check.(\w+)", block)[0]: block for block in BLOCKS}
 assert len(EXAMPLES) == len(BLOCKS)
 
 
+def run_as_file(program, folder, **names):
+    """Runs a program as a reader would, because there is no proof without its source."""
+    file = folder / "page.py"
+    file.write_text(program, encoding="utf-8")
+    runpy.run_path(str(file), names, run_name="page")
+
+
 @pytest.mark.parametrize("page", [GUIDE, ROOT / "python" / "README.md"], ids=lambda it: it.name)
-def test_the_programs_of_a_page_run(page):
+def test_the_programs_of_a_page_run(page, tmp_path):
     blocks = python_blocks(page)
     assert blocks
-    exec(compile("\n".join(blocks), page.name, "exec"), {"__name__": "page"})
+    run_as_file("\n".join(blocks), tmp_path)
 
 
 @pytest.mark.parametrize("name", cases(EXAMPLES, slow=["CasPaxos", "Safra"]))
-def test_a_short_example_is_proved_and_its_flaw_is_found_without_options(name):
+def test_a_short_example_is_proved_and_its_flaw_is_found_without_options(name, tmp_path):
     example = EXAMPLES[name]
     assert len(example.splitlines()) < 45 and re.search(r"check\(\w+\)\.violated", example)
-    exec(compile(example, "classic-algorithms.md", "exec"), {"__name__": "page", "q": q})
+    run_as_file(example, tmp_path, q=q)
 
 
 @pytest.mark.parametrize(
