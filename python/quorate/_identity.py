@@ -53,9 +53,8 @@ class _Variables:
         #: For each binding of a variable, an expression and the number of levels that it unpacks.
         #: The expression is `None` if the value is not known.
         self._bindings: dict[str, list[tuple[ast.expr | None, int]]] = collections.defaultdict(list)
-        self._given = {"self": 0, **dict.fromkeys(lists, 1)}
-        self._parameters = {parameter.arg for parameter in predicate.args.args}
-        self._followed: set[str] = set()
+        #: The depth of each variable that holds nothing but processes.
+        self._depths: dict[str, int] = {}
 
         # The walk reaches a statement before its targets.
         known: set[ast.AST] = {predicate, *predicate.args.args}
@@ -71,6 +70,34 @@ class _Variables:
                     for field in ("id", "arg", "name", "asname", "rest"):
                         if isinstance(name := getattr(node, field, None), str):
                             self._bindings[name].append((None, 0))
+
+        given = {"self": 0, **dict.fromkeys(lists, 1)}
+        for parameter in predicate.args.args:
+            if parameter.arg in given:
+                self._depths[parameter.arg] = given[parameter.arg]
+            else:
+                self._bindings[parameter.arg].append((None, 0))
+        self._infer_depths()
+
+    def _infer_depths(self) -> None:
+        """Variables may depend on each other, as in `ps = [p for p in processes]; for p in ps`."""
+        # Each variable is first assumed to have the depth that one of its bindings gives it.
+        for _ in self._bindings:
+            for name in self._bindings:
+                for depth in self._depths_of_bindings(name):
+                    if depth is not None:
+                        self._depths.setdefault(name, depth)
+
+        # If all bindings keep the assumptions that remain, then those hold by induction.
+        while refuted := [name for name in self._depths if not self._is_kept(name)]:
+            for name in refuted:
+                del self._depths[name]
+
+    def _depths_of_bindings(self, name: str) -> list[int | None]:
+        return [_plus(self.depth(value), -levels) for value, levels in self._bindings.get(name, ())]
+
+    def _is_kept(self, name: str) -> bool:
+        return all(depth == self._depths[name] for depth in self._depths_of_bindings(name))
 
     def _bind(self, target: ast.expr, value: ast.expr, levels: int) -> list[ast.Name]:
         """Notes the variables of a target, and returns those that it has understood."""
@@ -88,7 +115,7 @@ class _Variables:
         """Returns the depth of an expression, or `None` if it may hold anything but processes."""
         match node:
             case ast.Name(name):
-                return self._depth_of_variable(name)
+                return self._depths.get(name)
             case ast.Subscript(items, ast.Slice()):
                 return self.depth(items)
             case ast.Subscript(items):
@@ -102,18 +129,6 @@ class _Variables:
             case ast.Call(_, arguments) if last_name(node) in ("product", "zip"):
                 return _plus(_common([self.depth(items) for items in arguments]), 1)
         return None
-
-    def _depth_of_variable(self, name: str) -> int | None:
-        # A variable that is defined by itself is not followed again.
-        if name in self._followed:
-            return None
-
-        self._followed.add(name)
-        depths = [_plus(self.depth(value), -levels) for value, levels in self._bindings[name]]
-        self._followed.remove(name)
-        if name in self._parameters:
-            depths.append(self._given.get(name))
-        return _common(depths)
 
 
 def _plus(depth: int | None, levels: int) -> int | None:
