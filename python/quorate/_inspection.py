@@ -157,6 +157,9 @@ def _files_of(classes: Sequence[type]) -> set[str]:
             for member in vars(base).values():
                 if not isinstance(member, types.FunctionType):
                     continue
+                # A dataclass has functions of these modules as members. They are not the user's.
+                if member.__globals__.get("__name__") in ("dataclasses", "reprlib"):
+                    continue
                 if not str(member.__module__).startswith(f"{__package__}._"):
                     files.add(member.__code__.co_filename)
     return files
