@@ -18,6 +18,7 @@ import functools
 import inspect
 import linecache
 import os
+import re
 import sys
 import tokenize
 import types
@@ -35,11 +36,15 @@ _Head = tuple[int, str]
 #: What must be equal in two code objects, beside their constants. Coverage relies on the lines.
 _COMPARED = ("co_code", "co_linetable", "co_names", "co_varnames", "co_freevars", "co_argcount")
 
+#: The names that attrs, cattrs, decorator and makefun give to the texts that they generate.
+_GENERATED = re.compile(r"<(\w+ generated |\w+-gen-)")
+
 _ADVICE_FOR_TEXT = (
     "Put that code into a .py file, or into a cell of a notebook without %%time, and run it there."
 )
 _ADVICE_FOR_EDIT = (
-    "Start Python again, or load the module again with importlib.reload and take the class from it."
+    "Start Python again, or call importlib.reload and take the class from the module. If that does "
+    "not help, delete the folder __pycache__."
 )
 _ADVICE_FOR_ENCODING = (
     "Save it as UTF-8, and not as UTF-16 or Windows-1252. For Windows-1252, the first line "
@@ -65,10 +70,10 @@ def with_nested(code: types.CodeType) -> list[types.CodeType]:
 
 
 def is_generated(function: types.FunctionType) -> bool:
-    """Returns true for a method that Python has made from text, for a dataclass or a namedtuple."""
+    """Returns true for a function that a library has written, as Python does for a dataclass."""
     code = function.__code__
     if code.co_filename != "<string>":
-        return False
+        return bool(_GENERATED.match(code.co_filename))
     if str(function.__globals__.get("__name__")).startswith("namedtuple_"):
         return True
 
@@ -183,7 +188,7 @@ class Source:
 
         # Tools such as typeguard add their checks in this method of a loader.
         if hasattr(loader, "source_to_code"):
-            code: types.CodeType = loader.source_to_code(self.text, self.file)
+            code: types.CodeType = loader.source_to_code(self.text.encode(), self.file)
             return code
         return None
 
@@ -326,7 +331,7 @@ class Sources:
             self._gap = f"the source of {what} is missing, and {harm}. {missing}"
 
     def require(self, function: types.FunctionType) -> None:
-        """Compares a function with its source. One that Python has generated needs none."""
+        """Compares a function with its source. A generated function needs none."""
         if not is_generated(function):
             self._compare(function.__code__, function.__name__)
 
@@ -346,7 +351,7 @@ class Sources:
 
     def of_file(self, file: str) -> Source | None:
         """Returns the source of a file. Its code must have been given to `require` before."""
-        if file in self._unreliable:
+        if file in self._unreliable or _GENERATED.match(file):
             return None
         try:
             return source_of_file(file)

@@ -1,0 +1,420 @@
+"""There is no proof without the source, because some mistakes can be seen only there.
+
+The safeguards once took a missing source for an empty file. So a class that was refused as a file
+was proved if it came from standard input, or had a comment in Windows-1252.
+"""
+
+import ast
+import doctest
+import importlib
+import itertools
+import json
+import py_compile
+import subprocess
+import sys
+import textwrap
+import zipfile
+
+import pytest
+from conftest import ROOT, quorate
+
+import quorate as q
+
+RIGHT = """\
+import quorate as q
+
+class Election(q.Protocol, n=2):
+    is_leader = is_acked = is_stored = False
+
+    def on_input(self):
+        self.is_leader = self.me == 0
+
+    @staticmethod
+    def invariant_one_leader(processes):
+        assert all(p.me == 0 or not p.is_leader for p in processes)
+"""
+WRONG = RIGHT.replace("self.me == 0", "True")
+#: The invariant lacks its `all`.
+GENERATOR = WRONG.replace("assert all(", "assert (")
+
+#: Classes that no search finds fault with, each with what its file gets instead of a proof.
+MISTAKES = {
+    "generator": (GENERATOR, "is a generator, which is always true"),
+    "annotation": (RIGHT + '    links: "lossy"\n', "is only an annotation"),
+    "repetition": (RIGHT + '    links = "lossy"\n    links = "tcp"\n', "has links twice"),
+    "indentation": (RIGHT + "def invariant_calm(self): return False\n", "is not a method"),
+    "handler": (RIGHT + "    def on_restart(self): pass\n", "is never called"),
+    "premise": (
+        RIGHT + "    def invariant_kept(self): assert not self.is_acked or self.is_stored\n",
+        "not-tested",
+    ),
+}
+
+_numbers = itertools.count()
+
+
+@pytest.fixture
+def save(tmp_path, monkeypatch):
+    """Writes a module with a new name, and returns its file."""
+    monkeypatch.syspath_prepend(tmp_path)
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+
+    def save(source):
+        file = tmp_path / f"saved_{next(_numbers)}.py"
+        file.write_text(textwrap.dedent(source), encoding="utf-8")
+        importlib.invalidate_caches()
+        return file
+
+    yield save
+    for name in [name for name in sys.modules if name.startswith("saved_")]:
+        del sys.modules[name]
+
+
+def imported(file):
+    return importlib.import_module(file.stem)
+
+
+def answer(cls):
+    """Returns the report of a check, or its refusal."""
+    try:
+        return str(q.check(cls))
+    except q.ProtocolError as error:
+        return str(error)
+
+
+def python(*arguments, stdin=None, cwd=None):
+    command = [sys.executable, *map(str, arguments)]
+    return subprocess.run(command, input=stdin, capture_output=True, text=True, cwd=cwd)
+
+
+def as_bytecode(file):
+    py_compile.compile(file, file.with_suffix(".pyc"), doraise=True)
+    file.unlink()
+    importlib.invalidate_caches()
+    return imported(file)
+
+
+def from_exec(source, save):
+    names = {"__name__": "typed"}
+    exec(source, names)
+    return names["Election"]
+
+
+def from_exec_without_name(source, save):
+    names = {}
+    exec(source, names)
+    return names["Election"]
+
+
+def from_exec_as_another_file(source, save):
+    names = {"__name__": "typed"}
+    exec(compile(source, save("x = 1"), "exec"), names)
+    return names["Election"]
+
+
+def from_bytecode(source, save):
+    return as_bytecode(save(source)).Election
+
+
+def from_deleted_file(source, save):
+    file = save(source)
+    cls = imported(file).Election
+    file.unlink()
+    return cls
+
+
+def from_file_with_other_lines(source, save):
+    file = save(source)
+    cls = imported(file).Election
+    file.write_text("# A new comment.\n" + source)
+    return cls
+
+
+def from_file_that_is_being_edited(source, save):
+    file = save(source)
+    cls = imported(file).Election
+    file.write_text(source + "def")
+    return cls
+
+
+#: The ways to get a class without its source, each with a part of the reason that is given.
+LOSSES = {
+    from_exec: "no text for exec",
+    from_exec_without_name: "no text for exec",
+    from_exec_as_another_file: "has changed since",
+    from_bytecode: "does not exist",
+    from_deleted_file: "does not exist",
+    from_file_with_other_lines: "has changed since",
+    from_file_that_is_being_edited: "has changed since",
+}
+
+
+@pytest.mark.parametrize("mistake", MISTAKES)
+def test_a_mistake_is_found_in_a_file_and_is_not_proved_without_one(mistake, save):
+    source, expected = MISTAKES[mistake]
+    assert expected in answer(imported(save(source)).Election)
+
+    for load, reason in LOSSES.items():
+        with pytest.raises(q.ProtocolError, match=f"there is no proof.*{reason}"):
+            q.check(load(source, save))
+
+
+@pytest.mark.parametrize("load", LOSSES)
+def test_a_counterexample_needs_no_source_and_proves_no_other_invariant(load, save):
+    source = WRONG + "    def invariant_blind(self): assert (False for _ in 'a')\n"
+    cls = load(source, save)
+    verdict = q.check(cls)
+    assert verdict.violated == ["one-leader"] and verdict.requirements["blind"] == "not-tested"
+    assert LOSSES[load] in str(verdict)
+    assert q.replay(cls, verdict).violated == ["one-leader"]
+
+
+def test_random_runs_need_no_source(save):
+    cls = from_exec(RIGHT, save)
+    assert q.sweep(cls, runs=10).outcome == "no-violation"
+    assert q.run(cls).outcome == "holds"
+
+
+def test_a_handler_that_waits_is_replayed_without_its_source(save):
+    def waiting(source):
+        return source.replace(
+            "def on_input(self):", "async def on_input(self):\n        await q.sleep(1)"
+        )
+
+    assert q.check(from_exec(waiting(WRONG), save)).violated == ["one-leader"]
+    assert "there is no proof" in answer(from_exec(waiting(RIGHT), save))
+
+
+@pytest.mark.parametrize("way", ["-", "-c"])
+def test_a_program_that_is_typed_is_not_proved(way):
+    program = GENERATOR + "print(q.check(Election))"
+    done = python("-", stdin=program) if way == "-" else python("-c", program)
+    assert done.stdout == "" and "Put that code into a .py file" in done.stderr
+
+
+def test_a_typed_program_can_prove_an_imported_class(save):
+    file = save(
+        RIGHT.replace("def on_input(self):", "async def on_input(self):\n        await q.sleep(MS)")
+        + "MS = 1"
+    )
+    program = f"from {file.stem} import *; print(q.check(Election).outcome)"
+    assert python("-", stdin=program, cwd=file.parent).stdout == "proved\n"
+
+
+@pytest.mark.parametrize(
+    ("loaded", "repaired"),
+    [
+        (GENERATOR, WRONG),
+        (MISTAKES["annotation"][0], RIGHT + '    links = "lossy"\n'),
+        (MISTAKES["indentation"][0], RIGHT + "    def invariant_calm(self): return False\n"),
+    ],
+    ids=["function", "class", "module"],
+)
+def test_a_repaired_file_must_be_loaded_again(loaded, repaired, save):
+    file = save(loaded)
+    module = imported(file)
+    assert "there is no proof" not in answer(module.Election)
+
+    file.write_text(repaired)
+    with pytest.raises(q.ProtocolError, match="has changed since.*importlib.reload"):
+        q.check(module.Election)
+    assert q.check(importlib.reload(module).Election).outcome in ("proved", "violated")
+
+
+def test_a_repaired_mixin_must_be_loaded_again(save):
+    mixin = save('class Lossy:\n    links: "lossy"\n    def start(self): pass\n')
+    source = RIGHT.replace("(q.Protocol", "(Lossy, q.Protocol")
+    cls = imported(save(f"from {mixin.stem} import Lossy\n{source}")).Election
+    assert "is only an annotation" in answer(cls)
+
+    mixin.write_text(mixin.read_text().replace("links:", "links ="))
+    assert "has changed since" in answer(cls)
+
+
+def test_an_edit_that_changes_no_code_keeps_the_proof(save):
+    file = save(RIGHT)
+    cls = imported(file).Election
+    file.write_text(RIGHT + "# Reviewed.\n")
+    assert q.check(cls).proved
+
+
+def test_the_statement_of_an_abstract_class_is_read(save):
+    source = MISTAKES["annotation"][0].replace("q.Protocol", "q.Protocol, abc.ABC")
+    assert "is only an annotation" in answer(imported(save("import abc\n" + source)).Election)
+
+
+HELPER = "def is_first(p):\n    assert (False for _ in 'a')\n    return p.me == 0\n"
+
+
+@pytest.mark.parametrize("call", ["self.me == 0", "p.me == 0"], ids=["handler", "invariant"])
+@pytest.mark.parametrize("way", ["exec", "bytecode", "edited", "decorated"])
+def test_a_helper_needs_its_source_too(call, way, save):
+    helper = save(HELPER)
+    top = f"from {helper.stem} import is_first"
+    if way == "exec":
+        top = f"exec({HELPER!r})"
+    elif way == "bytecode":
+        as_bytecode(helper)
+    else:
+        imported(helper)
+        helper.write_text(HELPER.replace("assert (", "assert all("))
+    if way == "decorated":
+        top += "\nimport functools\nis_first = functools.partial(is_first)"
+
+    source = RIGHT.replace(call, f"is_first({call.partition('.')[0]})")
+    assert "the source of is_first is missing" in answer(
+        imported(save(f"{top}\n{source}")).Election
+    )
+
+
+def test_the_command_shows_a_counterexample_but_no_proof_without_a_helper(save):
+    def file(source):
+        return save(f"exec({HELPER!r})\n" + source.replace("p.me == 0", "is_first(p)"))
+
+    refused = quorate("check", file(RIGHT))
+    assert (refused.returncode, refused.stdout) == (3, "") and "is_first" in refused.stderr
+    assert quorate("check", file(WRONG)).returncode == 10
+    assert quorate("sweep", file(RIGHT), "--runs", 10).returncode == 0
+
+
+def test_a_value_from_a_module_without_source_may_have_been_drawn(save):
+    settings = save("import uuid\nWORKER = str(uuid.uuid4())")
+    as_bytecode(settings)
+    waits = "async def on_input(self):\n        await q.sleep(1)\n        assert WORKER"
+    source = f"from {settings.stem} import WORKER\n" + RIGHT.replace("def on_input(self):", waits)
+    assert f"the source of {settings.stem}.pyc is missing" in answer(
+        imported(save(source)).Election
+    )
+
+
+def test_generated_methods_need_no_source(save):
+    source = """
+        import collections, dataclasses, enum, typing
+        import quorate as q
+
+        Pair = collections.namedtuple("Pair", "left right")
+        Role = enum.Enum("Role", "LEADER FOLLOWER")
+
+        class Vote(typing.NamedTuple):
+            voter: int
+
+        @dataclasses.dataclass(frozen=True, order=True)
+        class Term:
+            number: int = 0
+
+        @dataclasses.dataclass(eq=False)
+        class Log:
+            entries: tuple = dataclasses.field(default_factory=tuple)
+
+        class Election(Log, q.Protocol, n=2):
+            def start(self):
+                self.term = Term()
+
+            def on_input(self):
+                self.term = max(self.term, dataclasses.replace(self.term, number=1))
+                self.entries = (Pair(Role.LEADER, Vote(1))._replace(right=None),)
+
+            def invariant_small(self):
+                assert self.term < Term(2)
+    """
+    assert q.check(imported(save(source)).Election).proved
+
+
+def test_a_class_of_a_test_is_proved_although_pytest_rewrites_it():
+    class Counter(q.Protocol, n=1):
+        count = 0
+
+        async def on_input(self):
+            await q.sleep(1)
+            self.count += 1
+            assert self.count == 1
+
+        def invariant_small(self):
+            assert self.count < 2
+
+    assert q.check(Counter).proved
+
+
+def test_an_edit_is_noticed_although_pytest_rewrites_the_file(save):
+    file = save(RIGHT)
+    pytest.register_assert_rewrite(file.stem)
+    module = imported(file)
+    assert "@pytest_ar" in vars(module) and q.check(module.Election).proved
+
+    file.write_text(RIGHT.replace("p.me == 0", "p.me == 1"))
+    assert "has changed since" in answer(module.Election)
+
+
+@pytest.mark.parametrize(("source", "expected"), [(RIGHT, "proved: "), MISTAKES["generator"]])
+def test_doctest_keeps_its_examples(source, expected):
+    _, *body = filter(None, source.splitlines())
+    text = ">>> " + "\n... ".join(body) + "\n>>> answers.append(answer(Election))"
+    answers = []
+    names = {"__name__": "manual", "q": q, "answer": answer, "answers": answers}
+    test = doctest.DocTestParser().get_doctest(text, names, "manual", None, 0)
+    assert not doctest.DocTestRunner(verbose=False).run(test).failed
+    assert expected in answers[0]
+
+
+@pytest.mark.parametrize(("source", "expected"), [(RIGHT, "proved: "), MISTAKES["generator"]])
+def test_a_zip_file_has_source(source, expected, save, monkeypatch):
+    file = save(source)
+    with zipfile.ZipFile(file.with_suffix(".zip"), "w") as archive:
+        archive.write(file, file.name)
+    file.unlink()
+    monkeypatch.syspath_prepend(file.with_suffix(".zip"))
+    assert expected in answer(imported(file).Election)
+
+
+@pytest.mark.parametrize(
+    ("head", "encoding", "newline"),
+    [
+        ("# coding: cp1252\n# Geprüft\n", "cp1252", "\r\n"),
+        ("# Geprüft\n\f\n", "utf-8-sig", "\n"),
+        ("# Geprüft\u2028\n\n", "utf-8", "\r"),
+    ],
+)
+def test_a_file_gets_the_same_answer_in_each_encoding_of_python(head, encoding, newline, tmp_path):
+    file = tmp_path / "leader.py"
+    file.write_text(head + GENERATOR, encoding=encoding, newline=newline)
+    refused = quorate("check", file)
+    assert refused.returncode == 3 and "leader.py:13: " in refused.stderr
+    assert "is a generator" in refused.stderr and "    assert (p.me" in refused.stderr
+
+    file.write_text(head + RIGHT, encoding=encoding, newline=newline)
+    assert json.loads(quorate("check", file, "--format", "json").stdout)["verdict"] == "proved"
+
+
+@pytest.mark.parametrize(
+    ("source", "encoding"),
+    [
+        ("# Geprüft\n" + GENERATOR, "cp1252"),
+        (GENERATOR + "# Geprüft\n", "cp1252"),
+        (GENERATOR, "utf-16"),
+        (GENERATOR, "utf-16-le"),
+        ("# coding: klingon\n" + GENERATOR, "utf-8"),
+    ],
+    ids=["first line", "last line", "UTF-16", "UTF-16 without a mark", "unknown"],
+)
+def test_a_file_that_cannot_be_decoded_is_refused_with_the_cause(source, encoding, tmp_path):
+    file = tmp_path / "leader.py"
+    file.write_text(source, encoding=encoding)
+    refused = quorate("check", file)
+    assert (refused.returncode, refused.stdout) == (3, "")
+    assert "Save it as UTF-8, and not as UTF-16 or Windows-1252" in refused.stderr
+
+
+def test_the_command_reads_its_file_only_once(save):
+    file = save(GENERATOR + "import os; os.remove(__file__)")
+    assert "is a generator" in quorate("check", file).stderr
+
+
+def test_only_the_reader_parses_files():
+    """`_control_flow.py` parses its own templates."""
+    readers = set()
+    for path in (ROOT / "python" / "quorate").rglob("*.py"):
+        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
+            name = ast.unparse(node) if isinstance(node, ast.Attribute) else ""
+            if name in ("ast.parse", "tokenize.open") or name.startswith("inspect.getsource"):
+                readers.add(path.name)
+    assert readers == {"_source.py", "_control_flow.py"}
