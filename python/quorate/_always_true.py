@@ -16,15 +16,15 @@ import ast
 import collections
 import functools
 import inspect
-import sys
 import types
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from ._ballots import Ballot
 from ._control_flow import own_nodes
 from ._errors import ProtocolError
 from ._inspection import Inspection, closure
+from ._syntax import annotations_of
 from ._values import Signed
 
 #: The fields of objects that are not the user's. A method of the user may have the same name.
@@ -84,7 +84,7 @@ class Lint:
             for name, member in vars(base).items():
                 self._members[name][base] = [member]
                 self._definers[id(member)].append(base)
-            for name in _annotated(base):
+            for name in annotations_of(base):
                 self._members[name].setdefault(base, []).append(None)
 
         self._family = functools.cache(self._find_family)
@@ -120,16 +120,6 @@ class Lint:
             self._reasons[key] = Conditions(helper, self).reason_of_result(wanted)
             self._depth -= 1
         return self._reasons.get(key)
-
-
-def _annotated(cls: type) -> Iterable[str]:
-    """Returns the names that a class annotates."""
-    if sys.version_info >= (3, 14):
-        import annotationlib
-
-        # Annotations are evaluated on demand, and may name what only a type checker imports.
-        return annotationlib.get_annotations(cls, format=annotationlib.Format.FORWARDREF)
-    return inspect.get_annotations(cls)
 
 
 def _as_functions(name: str, things: list[Any]) -> set[types.FunctionType]:

@@ -32,9 +32,8 @@ from ._source import (
     MissingSource,
     Source,
     Sources,
-    cells_of,
     source_of,
-    source_of_file,
+    sources_of_module,
     with_nested,
 )
 
@@ -138,7 +137,7 @@ class Imports:
             # Any other module, such as the script that asks for the check, has only imported them.
             file = _file_of(variables)
             if file and id(variables) in self._used:
-                self._sources.of_file(file)
+                self._sources.require_module(variables, file)
             drawn += [draw for name, draw in self._draws(variables).items() if name in names]
         return drawn
 
@@ -198,11 +197,8 @@ def _file_of(variables: _Variables) -> str | None:
 
 def _sources_of(variables: _Variables) -> list[Source] | None:
     """Returns the file of a module or the cells of a notebook, or `None` if a file is missing."""
-    file = variables.get("__file__")
-    if not isinstance(file, str):
-        return cells_of(variables)
     try:
-        return [source_of_file(file)]
+        return sources_of_module(variables)
     except MissingSource:
         return None
 

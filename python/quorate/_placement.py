@@ -24,7 +24,7 @@ from ._errors import ProtocolError
 from ._instants import Clocks
 from ._roles import HANDLERS, PREDICATE, Constant, Parameter, RoleClass, declared, written
 from ._source import Definition, Sources
-from ._syntax import Syntax, is_plain_function, last_name
+from ._syntax import Syntax, annotations_of, is_plain_function, last_name
 
 #: A `Declaration` of `_declaration.py`, which imports this module.
 Declaration = Any
@@ -97,7 +97,7 @@ def refuse_ignored_declarations(subject: Declaration) -> None:
     # The remaining mistakes can be seen only in the source.
     bases = (base for cls in subject.classes for base in cls.__mro__)
     classes = [base for base in bases if inspection.is_own_class(base)]
-    syntax = Syntax(classes, inspection.functions, inspection.sources)
+    syntax = Syntax(classes, inspection.functions, inspection.sources, _may_declare)
     for role in subject.roles:
         _check_hidden_constants(subject, role)
         _check_hidden_attributes(subject, role, syntax)
@@ -109,6 +109,11 @@ def refuse_ignored_declarations(subject: Declaration) -> None:
                 _check_annotations(role, *syntax.classes[base])
         _check_unknown_handlers(subject, role, syntax)
     _check_stray_functions(subject, syntax)
+
+
+def _may_declare(cls: type) -> bool:
+    """Returns true if a class has a declaration, or an annotation that may be meant as one."""
+    return bool(annotations_of(cls)) or not vars(cls).keys().isdisjoint(_DECLARED)
 
 
 def _is_shipped(cls: type) -> bool:

@@ -15,6 +15,7 @@ import __future__
 import ast
 import contextlib
 import functools
+import hashlib
 import inspect
 import linecache
 import os
@@ -23,7 +24,9 @@ import sys
 import tokenize
 import types
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from importlib.machinery import ModuleSpec
+from pathlib import Path
 from typing import Any
 
 from ._errors import ProtocolError
@@ -36,8 +39,12 @@ _Head = tuple[int, str]
 #: What must be equal in two code objects, beside their constants. Coverage relies on the lines.
 _COMPARED = ("co_code", "co_linetable", "co_names", "co_varnames", "co_freevars", "co_argcount")
 
-#: The names that attrs, cattrs, decorator and makefun give to the texts that they generate.
-_GENERATED = re.compile(r"<(\w+ generated |\w+-gen-)")
+#: The names of texts that no user has written: those that attrs, cattrs, decorator and makefun
+#: generate, and the modules that are built into Python.
+_GENERATED = re.compile(r"<(\w+ generated |\w+-gen-|frozen )")
+
+#: The magics of IPython that run their text with the variables of the notebook.
+_RUNNING_MAGICS = ("time", "capture", "prun")
 
 _ADVICE_FOR_TEXT = (
     "Put that code into a .py file, or into a cell of a notebook without %%time, and run it there."
@@ -107,6 +114,15 @@ def _without_warnings() -> Iterator[None]:
         yield
 
 
+def _definitions_in(scope: ast.AST) -> Iterator[Definition | ast.ClassDef]:
+    """Yields the functions and classes of a scope in their order, but not those within them."""
+    for node in ast.iter_child_nodes(scope):
+        if isinstance(node, Definition | ast.ClassDef):
+            yield node
+        elif not isinstance(node, ast.expr):
+            yield from _definitions_in(node)
+
+
 def _module_of(file: str) -> types.ModuleType | None:
     """Returns the module that was imported from a file, if there is one."""
     for module in list(sys.modules.values()):
@@ -139,6 +155,14 @@ class Source:
         """Returns the `def` of some code. A lambda, a comprehension or a class has none."""
         statement = self._statements.get((code.co_firstlineno, code.co_name))
         return statement if isinstance(statement, Definition) else None
+
+    def class_named(self, qualified_name: str) -> ast.ClassDef | None:
+        """Returns the last statement that defines a class with some `__qualname__`."""
+        found: list[ast.AST] = [self.tree]
+        for name in qualified_name.replace(".<locals>", "").split("."):
+            inner = (node for outer in found for node in _definitions_in(outer))
+            found = [node for node in inner if node.name == name]
+        return next((node for node in reversed(found) if isinstance(node, ast.ClassDef)), None)
 
     def compiles_to(self, code: types.CodeType) -> bool:
         """Returns true if the text is the source of some loaded code."""
@@ -201,6 +225,10 @@ _executed: dict[str, str] = {}
 #: What the present check has read: the source of each file, or the reason why it has none.
 _read: dict[str, Source | str] = {}
 
+#: The file of each module as the first check since its import has read it. The `__spec__` beside
+#: it stands for that import, because `importlib.reload` makes a new one.
+_imported: dict[str, tuple[ModuleSpec, Source]] = {}
+
 
 def forget_files() -> None:
     """Begins a check. It reads each file anew and only once, so all its parts see one text."""
@@ -254,7 +282,7 @@ def _text_and_kind(file: str) -> tuple[str, bool]:
     module = _module_of(file)
     lines = linecache.getlines(file, vars(module) if module else None)
     if lines:
-        return "".join(lines), True
+        return "".join(lines), module is None
     if file.startswith("<"):
         raise MissingSource(f"Python keeps no text for {file}. {_ADVICE_FOR_TEXT}")
     raise MissingSource(f"{file} does not exist. Put it there, or import the code from its file.")
@@ -300,14 +328,59 @@ def definition_of(function: Any) -> Definition | None:
     return source_of(code).definition(code) if code else None
 
 
-def cells_of(variables: dict[str, Any]) -> list[Source]:
-    """Returns the cells that IPython has run with some globals, in their order."""
-    cells = []
-    for number, text in enumerate(variables.get("_ih", ())):
-        # A cell that is not Python has run nothing.
-        with contextlib.suppress(SyntaxError, ValueError):
-            cells.append(_parsed(f"In[{number}]", text, True))
-    return cells
+def sources_of_module(variables: dict[str, Any]) -> list[Source]:
+    """Returns the file that has run with some globals, or the cells of a notebook in their order.
+
+    Raises `MissingSource` if the file is missing, or has been edited since an earlier check.
+    """
+    file = variables.get("__file__")
+    if not isinstance(file, str):
+        history = enumerate(variables.get("_ih", ()))
+        return [part for number, text in history for part in _parts_of_cell(f"In[{number}]", text)]
+
+    # Python keeps no code of the top level of a module, so only an earlier text can show an edit.
+    source = source_of_file(file)
+    spec = variables.get("__spec__")
+    earlier_spec, earlier = _imported.get(file, (None, source))
+    if spec is not None and spec is not earlier_spec:
+        _imported[file] = (spec, source)
+    elif spec and earlier is not source and ast.dump(earlier.tree) != ast.dump(source.tree):
+        raise _changed(file)
+    return [source]
+
+
+def _parts_of_cell(name: str, text: str) -> list[Source]:
+    """Returns a cell, and each text that it gives to a magic such as `%%time`."""
+    try:
+        cell = _parsed(name, text, True)
+    except (SyntaxError, ValueError):
+        # It has run nothing, or it is the options of a magic.
+        return []
+
+    parts = [cell]
+    for statement in cell.tree.body:
+        match statement:
+            case ast.Expr(
+                ast.Call(
+                    ast.Attribute(attr="run_cell_magic" | "run_line_magic"),
+                    [ast.Constant(magic), *_, ast.Constant(str(body))],
+                )
+            ) if magic in _RUNNING_MAGICS:
+                parts += _parts_of_cell(name, body)
+    return parts
+
+
+def hash_of_files(files: Iterable[str], has_gap: bool) -> int:
+    """Returns a 64-bit hash of some files. Their names are left out, so that they may be moved."""
+    # With a gap, the code that runs is not that of the files, so it must not get their hash.
+    contents = {b"gap"} if has_gap else set()
+    for file in files:
+        try:
+            contents.add(_text_and_kind(file)[0].encode(errors="replace"))
+        except MissingSource:
+            # A module of constants needs no source, and may be bytecode.
+            contents.add(Path(file).read_bytes() if os.path.isfile(file) else b"")
+    return int.from_bytes(hashlib.sha256(b"\0".join(sorted(contents))).digest()[:8], "big")
 
 
 class Sources:
@@ -359,6 +432,24 @@ class Sources:
             self._note(os.path.basename(file), file, missing)
             return None
 
+    def require_module(self, variables: dict[str, Any], file: str) -> None:
+        """Records a gap if nothing shows how a module has computed its globals."""
+        try:
+            sources_of_module(variables)
+        except MissingSource as missing:
+            self._note(os.path.basename(file), file, missing)
+
+    def statement_of(self, cls: type, variables: dict[str, Any]) -> tuple[str, ast.ClassDef] | None:
+        """Finds a class that has no code by its name, in the module that has some globals."""
+        try:
+            for source in reversed(sources_of_module(variables)):
+                if statement := source.class_named(cls.__qualname__):
+                    return source.file, statement
+            raise MissingSource(f"Its module has no class statement for it. {_ADVICE_FOR_TEXT}")
+        except MissingSource as missing:
+            self._note(cls.__name__, "<string>", missing)
+            return None
+
     def definition(self, code: types.CodeType) -> Definition | None:
         """Returns the `def` of some code. It is also `None` for a lambda or a comprehension."""
         source = self.of_file(code.co_filename)
@@ -367,6 +458,11 @@ class Sources:
     def has_gap(self) -> bool:
         """Returns true if any source has been missing."""
         return self._gap is not None
+
+    def require_for_certificate(self) -> None:
+        """Raises `ProtocolError` if any source is missing, because a certificate is a proof."""
+        if self._gap is not None:
+            raise ProtocolError(f"No certificate can be made or verified, because {self._gap}")
 
     def notes_on(self, outcome: str, is_check: bool) -> list[str]:
         """Returns what a verdict must say of missing source, or raises `ProtocolError`.
@@ -378,4 +474,4 @@ class Sources:
         if is_check and outcome != "violated":
             raise ProtocolError(f"No counterexample was found, but there is no proof: {self._gap}")
         assert outcome != "proved", "only a check proves anything"
-        return [f"Only a counterexample can be relied on, because {self._gap}"]
+        return [f"Only a counterexample can be relied on, and nothing is proved: {self._gap}"]

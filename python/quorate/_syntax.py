@@ -8,8 +8,11 @@ that are collected here. None of those affects which runs are searched.
 from __future__ import annotations
 
 import ast
+import inspect
+import sys
 import types
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
+from typing import Any
 
 from ._api import line_of_class
 from ._source import Definition, Sources, is_generated
@@ -36,6 +39,16 @@ def is_plain_function(node: Definition) -> bool:
     return all(last_name(decorator) in plain for decorator in node.decorator_list)
 
 
+def annotations_of(cls: type) -> dict[str, Any]:
+    """Returns what a class annotates, without evaluating more than Python has to."""
+    if sys.version_info >= (3, 14):
+        import annotationlib
+
+        # Annotations are evaluated on demand, and may name what only a type checker imports.
+        return annotationlib.get_annotations(cls, format=annotationlib.Format.FORWARDREF)
+    return inspect.get_annotations(cls)
+
+
 def _line_of_method(cls: type) -> tuple[str, int] | None:
     """Returns a line within a mixin. Only the statements of protocol classes are recorded."""
     for member in vars(cls).values():
@@ -49,8 +62,13 @@ class Syntax:
     """The files of some classes and functions."""
 
     def __init__(
-        self, classes: Iterable[type], functions: list[types.FunctionType], sources: Sources
+        self,
+        classes: Iterable[type],
+        functions: list[types.FunctionType],
+        sources: Sources,
+        may_declare: Callable[[type], bool],
     ) -> None:
+        """A class without code needs its source only if `may_declare` is true for it."""
         #: The file and the statement of each class.
         self.classes: dict[type, tuple[str, ast.ClassDef]] = {}
         #: The functions that are no methods, in those classes and beside them, with their files.
@@ -68,10 +86,18 @@ class Syntax:
 
         #: A line within each class, by which its statement is told from others of its name.
         self._places: dict[type, tuple[str, int]] = {}
+        # A module need not be in `sys.modules`, so the functions are asked for their globals.
+        namespaces = (function.__globals__ for function in functions)
+        modules = {variables.get("__name__"): variables for variables in namespaces}
         for cls in classes:
             place = line_of_class(cls) or _line_of_method(cls)
             if place:
                 self._places[cls] = place
+            elif may_declare(cls):
+                loaded = getattr(sys.modules.get(cls.__module__), "__dict__", {})
+                if found := sources.statement_of(cls, modules.get(cls.__module__, loaded)):
+                    self.classes[cls] = found
+
         written = (function for function in functions if not is_generated(function))
         files = {function.__code__.co_filename for function in written}
         for file in sorted(files | {file for file, _ in self._places.values()}):
