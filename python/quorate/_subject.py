@@ -18,9 +18,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
-import hashlib
 import inspect
-import linecache
 import os
 import re
 import sys
@@ -43,7 +41,7 @@ from ._places import shown
 from ._properties import read_properties
 from ._replay import Histories
 from ._roles import RoleClass
-from ._source import forget_files
+from ._source import forget_files, hash_of_files
 
 #: The largest value of a bound of a replay.
 REPLAY_BOUND_MAX = 1000
@@ -322,8 +320,8 @@ class Subject(Declaration):
         installed = tuple(places[key] + os.sep for key in ("stdlib", "purelib", "scripts"))
         files = set()
         for module in list(sys.modules.values()):
-            file = getattr(module, "__file__", None)
-            if isinstance(file, str) and file.endswith(".py") and not file.startswith(installed):
+            file = str(getattr(module, "__file__", None))
+            if file.endswith((".py", ".pyc")) and not file.startswith(installed):
                 files.add(file)
 
         # The class itself may be installed, or be in a cell of a notebook, which is no module.
@@ -332,11 +330,7 @@ class Subject(Declaration):
                 if hasattr(member, "__code__"):
                     files.add(member.__code__.co_filename)
 
-        # The names are left out, so that the files may be moved together with the checkpoint.
-        linecache.checkcache()
-        sources = sorted({"".join(linecache.getlines(file)) for file in files})
-        digest = hashlib.sha256("\0".join(sources).encode(errors="replace")).digest()
-        return int.from_bytes(digest[:8], "big")
+        return hash_of_files(files, self.inspection.sources.has_gap())
 
     def _parameter_values(self, settings: list[tuple[str, str]]) -> dict[str, Any]:
         """Returns the value of each parameter, given the names and the texts of `--set`."""
