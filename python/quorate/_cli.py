@@ -49,16 +49,26 @@ def _time_limit(file: str) -> Iterator[None]:
         signal.setitimer(signal.ITIMER_VIRTUAL, 0)
 
 
-def _load(reference: str, name: str, is_check: bool) -> Subject:
-    """Loads `FILE.py` or `FILE.py:CLASS`. The verdict will call the protocol `name`."""
+def _load(reference: str, name: str, arguments: list[str]) -> Subject:
+    """Loads `FILE.py` or `FILE.py:CLASS` for a command. The verdict will call it `name`."""
     if reference.endswith(".py"):
         file = reference
         class_name = ""
     else:
         file, _, class_name = reference.rpartition(":")
 
+    words = {argument.partition("=")[0] for argument in arguments}
+    is_check = arguments[:1] not in (["run"], ["sweep"], ["replay"])
     with _time_limit(file):
-        return Subject(load(file, class_name or None), name, is_check=is_check)
+        subject = Subject(load(file, class_name or None), name, is_check=is_check)
+
+    # The engines write certificates and interim proofs before the subject sees their verdict.
+    sources = subject.inspection.sources
+    if arguments[:1] == ["prove"] or "--certificate" in words:
+        sources.require_for_certificate()
+    if is_check and sources.has_gap():
+        os.environ["QUORATE_PROGRESS"] = "off"
+    return subject
 
 
 def _run(arguments: list[str]) -> int:
@@ -69,8 +79,7 @@ def _run(arguments: list[str]) -> int:
         return _grading.main(["--help"])
 
     _prepare_for_rust()
-    is_check = arguments[:1] not in (["run"], ["sweep"], ["replay"])
-    load_subject = functools.partial(_load, is_check=is_check)
+    load_subject = functools.partial(_load, arguments=arguments)
     # What a handler prints must not get into the report.
     with contextlib.redirect_stdout(sys.stderr):
         return _core.run_quorate(load_subject, ["quorate", *arguments])

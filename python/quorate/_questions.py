@@ -56,7 +56,10 @@ def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict
         # The verifier of the certificate runs the class again, and so has to find its file.
         name = f"{file}:{name}"
     with _with_public_errors():
-        return ask(method, Subject(protocol, name, is_check=method == "check"), options)
+        subject = Subject(protocol, name, is_check=method == "check")
+        if options.get("certificate"):
+            subject.inspection.sources.require_for_certificate()
+        return ask(method, subject, options)
 
 
 def check(
