@@ -8,6 +8,8 @@ Times are CPU times on one thread, the least of three, without the start of the 
 
 import os
 import re
+import runpy
+import tempfile
 import time
 from pathlib import Path
 
@@ -26,13 +28,15 @@ def timed(work, times=3):
     return min(seconds), result
 
 
-def catalogue():
+def catalogue(folder):
     """The classes are those of the guide and of the tests."""
-    classes = {"__name__": "guide", "q": q}
     guide = (HERE / "../docs/reference/python-classes.md").read_text(encoding="utf-8")
     tests = (HERE / "../python/tests/test_protocols.py").read_text(encoding="utf-8")
     pattern = r"^class (?:PhaseKing|Paxos|Init|Echo|Ready|Bracha)\(.*?\n(?=\S)"
-    exec("".join(re.findall(pattern, guide + tests, re.S | re.M)), classes)
+    # A proof needs the source, so the classes must be in a file.
+    file = Path(folder, "guide.py")
+    file.write_text("".join(re.findall(pattern, guide + tests, re.S | re.M)), encoding="utf-8")
+    classes = runpy.run_path(str(file), {"q": q}, run_name="guide")
     restart = dict(inputs="0,1,-", max_timeouts=0, max_crashes=1, max_restarts=1, links="reliable")
     questions = [
         (
@@ -59,4 +63,5 @@ def catalogue():
         )
 
 
-catalogue()
+with tempfile.TemporaryDirectory() as folder:
+    catalogue(folder)
