@@ -53,6 +53,14 @@ CELLS = {
     "draw": "import uuid\nWORKER = str(uuid.uuid4())",
     "drawn": NODE.replace("return 0", "return not WORKER"),
     "constant": "WORKER = 'w'\nq.check(Node)",
+    "timed draw": "%%time\nWORKER = str(uuid.uuid4())",
+    "drawn under a magic": "q.check(Node)",
+    "captured": "%%capture" + GENERATOR.replace("q.check(Node)", ""),
+    "defined under capture": "q.check(Node)",
+    "profiled": "%%prun -q" + GENERATOR.replace("q.check(Node)", ""),
+    "defined under prun": "q.check(Node)",
+    "mixin": "class Lossy:\n    links: 'lossy'",
+    "with a mixin": NODE.replace("(q.Protocol", "(Lossy, q.Protocol"),
 }
 
 
@@ -81,3 +89,8 @@ def test_the_cells_of_one_notebook(answers):
     # A notebook has no file, so nothing noticed that all its processes would share one id.
     assert "WORKER is drawn once" in answers["drawn"]
     assert answers["constant"].startswith("proved")
+    assert "WORKER is drawn once" in answers["drawn under a magic"]
+
+    assert "is a generator, which is always true" in answers["defined under capture"]
+    assert "there is no proof" in answers["defined under prun"]
+    assert "is only an annotation" in answers["with a mixin"]

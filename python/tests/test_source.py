@@ -16,7 +16,7 @@ import textwrap
 import zipfile
 
 import pytest
-from conftest import ROOT, quorate
+from conftest import ROOT, python_blocks, quorate
 
 import quorate as q
 
@@ -231,6 +231,41 @@ def test_a_repaired_mixin_must_be_loaded_again(save):
     assert "has changed since" in answer(cls)
 
 
+@pytest.mark.parametrize(
+    ("body", "expected"),
+    [
+        ('links: "lossy"', "is only an annotation"),
+        ('links = "lossy"; links = "tcp"', "has links twice"),
+        ('links = "lossy"', "proved"),
+    ],
+)
+def test_a_mixin_without_methods_needs_its_source_if_it_declares_something(body, expected, save):
+    """Such a class has no code that names its file, and so was never read."""
+    mixin = f"class Lossy:\n    {body}\n"
+    source = RIGHT.replace("(q.Protocol", "(Lossy, q.Protocol")
+    assert expected in answer(imported(save(mixin + source)).Election)
+
+    compiled = as_bytecode(save(mixin)).__name__
+    for top in (f"exec({mixin!r})", f"from {compiled} import Lossy"):
+        cls = imported(save(f"{top}\n{source}")).Election
+        assert "the source of Lossy is missing" in answer(cls)
+
+
+@pytest.mark.parametrize(
+    "base",
+    [
+        "class Base(q.Protocol): pass",
+        "class Base:\n    def start(self): pass",
+        "class Base:\n    @property\n    def rank(self): return 0",
+    ],
+    ids=["protocol", "method", "property"],
+)
+def test_a_base_class_needs_its_source_too(base, save):
+    source = RIGHT.replace("class Election(", f"exec({base!r})\nclass Election(Base, ")
+    assert "there is no proof" in answer(imported(save(source)).Election)
+    assert q.check(imported(save(source.replace(f"exec({base!r})", base))).Election).proved
+
+
 def test_an_edit_that_changes_no_code_keeps_the_proof(save):
     file = save(RIGHT)
     cls = imported(file).Election
@@ -277,14 +312,84 @@ def test_the_command_shows_a_counterexample_but_no_proof_without_a_helper(save):
     assert quorate("sweep", file(RIGHT), "--runs", 10).returncode == 0
 
 
-def test_a_value_from_a_module_without_source_may_have_been_drawn(save):
-    settings = save("import uuid\nWORKER = str(uuid.uuid4())")
-    as_bytecode(settings)
+DRAWS = "import uuid\nWORKER = str(uuid.uuid4())"
+
+
+def reader_of_worker(settings):
     waits = "async def on_input(self):\n        await q.sleep(1)\n        assert WORKER"
-    source = f"from {settings.stem} import WORKER\n" + RIGHT.replace("def on_input(self):", waits)
-    assert f"the source of {settings.stem}.pyc is missing" in answer(
-        imported(save(source)).Election
-    )
+    return f"from {settings.stem} import WORKER\n" + RIGHT.replace("def on_input(self):", waits)
+
+
+def test_a_value_from_a_module_without_source_may_have_been_drawn(save):
+    settings = save(DRAWS)
+    as_bytecode(settings)
+    cls = imported(save(reader_of_worker(settings))).Election
+    assert f"the source of {settings.stem}.pyc is missing" in answer(cls)
+
+
+def test_a_repaired_module_of_values_must_be_loaded_again(save):
+    settings = save(DRAWS)
+    module = imported(save(reader_of_worker(settings)))
+    assert "WORKER is drawn once" in answer(module.Election)
+
+    settings.write_text("WORKER = 'w'")
+    assert "has changed since" in answer(module.Election)
+    importlib.reload(imported(settings))
+    assert q.check(importlib.reload(module).Election).proved
+
+
+def test_a_checkpoint_of_edited_code_is_not_continued_as_that_of_the_new_code(save, tmp_path):
+    options = {"checkpoint": tmp_path / "saved", "max_timeouts": 0}
+    file = save(RIGHT)
+    module = imported(file)
+    file.write_text(RIGHT.replace("self.me == 0", "self.me < 1"))
+    with pytest.raises(q.ProtocolError, match="has changed since"):
+        q.check(module.Election, budget=0, **options)
+    with pytest.raises(q.FileError, match="before the protocol's code was changed"):
+        q.check(importlib.reload(module).Election, **options)
+
+
+def test_a_checkpoint_notices_an_edit_of_a_module_that_has_no_text(save, tmp_path):
+    options = {"checkpoint": tmp_path / "saved", "max_timeouts": 0}
+    constants = save("LEADERS = 1")
+    as_bytecode(constants)
+    source = RIGHT.replace("self.me == 0", "self.me < LEADERS")
+    cls = imported(save(f"from {constants.stem} import LEADERS\n{source}")).Election
+    assert q.check(cls, budget=0, **options).outcome == "inconclusive"
+
+    constants.write_text("LEADERS = 2")
+    as_bytecode(constants)
+    with pytest.raises(q.FileError, match="before the protocol's code was changed"):
+        q.check(cls, **options)
+
+
+def without_source(name):
+    """Returns a program that gives a class of the reference to `exec`."""
+    blocks = python_blocks(ROOT / "docs" / "reference" / "python-classes.md")
+    block = next(block for block in blocks if f"class {name}(" in block)
+    statements = block.partition("\nassert")[0]
+    return f"import quorate as q\nexec({statements!r})"
+
+
+def test_there_is_no_certificate_without_the_source(save, tmp_path):
+    """The check was refused, but only after it had written one."""
+    file, certificate = save(without_source("CountingKing")), tmp_path / "king.json"
+    refused = quorate("check", file, "--all-sizes", f"--certificate={certificate}")
+    assert refused.returncode == 3 and "No certificate can be made" in refused.stderr
+
+    cls = imported(file).CountingKing
+    with pytest.raises(q.ProtocolError, match="No certificate can be made"):
+        q.check(cls, all_sizes=True, certificate=certificate)
+    assert not certificate.exists()
+    with pytest.raises(q.ProtocolError, match="there is no proof"):
+        q.check(cls, all_sizes=True)
+
+
+@pytest.mark.full_size
+def test_there_is_no_interim_proof_without_the_source(save, monkeypatch):
+    monkeypatch.delenv("QUORATE_PROGRESS")
+    refused = quorate("check", save(without_source("Paxos")), "--rounds", "any")
+    assert "there is no proof" in refused.stderr and "proved" not in refused.stderr
 
 
 def test_generated_methods_need_no_source(save):
@@ -317,6 +422,22 @@ def test_generated_methods_need_no_source(save):
             def invariant_small(self):
                 assert self.term < Term(2)
     """
+    assert q.check(imported(save(source)).Election).proved
+
+
+@pytest.mark.parametrize(
+    "base",
+    [
+        "import attrs\n@attrs.frozen\nclass Term:\n    number: int = 0\n"
+        "class Base:\n    def start(self): assert Term(1) == Term(1)",
+        "import collections.abc\nclass Base(collections.abc.Sequence):\n"
+        "    def __len__(self): return 1\n    def __getitem__(self, at): return (1,)[at]\n"
+        "    def start(self): assert 1 in self",
+    ],
+    ids=["attrs", "built into Python"],
+)
+def test_code_that_no_user_has_written_needs_no_source(base, save):
+    source = RIGHT.replace("class Election(", f"{base}\nclass Election(Base, ")
     assert q.check(imported(save(source)).Election).proved
 
 
@@ -402,6 +523,20 @@ def test_a_file_that_cannot_be_decoded_is_refused_with_the_cause(source, encodin
     refused = quorate("check", file)
     assert (refused.returncode, refused.stdout) == (3, "")
     assert "Save it as UTF-8, and not as UTF-16 or Windows-1252" in refused.stderr
+
+
+def test_the_bytecode_in_a_zip_file_is_compared_with_its_source(save, monkeypatch):
+    file = save(GENERATOR)
+    compiled, archived = file.with_suffix(".pyc"), file.with_suffix(".zip")
+    unchecked = py_compile.PycInvalidationMode.UNCHECKED_HASH
+    py_compile.compile(file, compiled, str(archived / compiled.name), invalidation_mode=unchecked)
+    with zipfile.ZipFile(archived, "w") as archive:
+        archive.write(compiled, compiled.name)
+        archive.writestr(file.name, RIGHT)
+    file.unlink()
+    compiled.unlink()
+    monkeypatch.syspath_prepend(archived)
+    assert "has changed since" in answer(imported(file).Election)
 
 
 def test_the_command_reads_its_file_only_once(save):

@@ -1,4 +1,4 @@
-"""The work before a search is linear in the user's code. 100 tiny classes once took nine seconds."""
+"""The work before a search is linear in the user's code. 100 tiny classes once took 9 seconds."""
 
 import importlib
 import random
