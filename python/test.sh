@@ -36,8 +36,8 @@ test_with() {
     local environment="$scratch/$1"
     "$1" -m venv "$environment"
     "$environment/bin/pip" install --quiet --no-compile "$scratch"/*.whl \
-        --constraint tests/requirements.txt pytest pytest-xdist
-    "$environment/bin/pytest" --quiet tests/test_{coverage,empty_checks,imports}.py \
+        --constraint tests/requirements.txt attrs pytest pytest-xdist
+    "$environment/bin/pytest" --quiet tests/test_{coverage,empty_checks,identity,imports,source}.py \
         tests/test_protocols.py::test_a_traitor_keeps_signed_bodies_apart_that_compare_equal \
         "tests/test_book.py::test_a_page_does_what_it_shows[tutorials/check-a-design.md]"
 }

@@ -53,7 +53,10 @@ def _line_of_method(cls: type) -> tuple[str, int] | None:
     """Returns a line within a mixin. Only the statements of protocol classes are recorded."""
     for member in vars(cls).values():
         function = getattr(member, "__func__", member)
-        if isinstance(function, types.FunctionType) and not is_generated(function):
+        if not isinstance(function, types.FunctionType) or is_generated(function):
+            continue
+        # From 3.14 on, the compiler keeps the annotations in a function, which is no method.
+        if function.__name__ != "__annotate__":
             return function.__code__.co_filename, function.__code__.co_firstlineno
     return None
 

@@ -36,6 +36,7 @@ class Election(q.Protocol, n=2):
 WRONG = RIGHT.replace("self.me == 0", "True")
 #: The invariant lacks its `all`.
 GENERATOR = WRONG.replace("assert all(", "assert (")
+KEPT = "    def invariant_kept(self):\n        "
 
 #: Classes that no search finds fault with, each with what its file gets instead of a proof.
 MISTAKES = {
@@ -45,10 +46,14 @@ MISTAKES = {
     "indentation": (RIGHT + "def invariant_calm(self): return False\n", "is not a method"),
     "handler": (RIGHT + "    def on_restart(self): pass\n", "is never called"),
     "premise": (
-        RIGHT + "    def invariant_kept(self): assert not self.is_acked or self.is_stored\n",
+        RIGHT + KEPT + "if self.is_acked:\n            assert self.is_stored\n",
         "not-tested",
     ),
 }
+# Python 3.10 knows only lines, and so cannot tell whether a part of one has run.
+if sys.version_info >= (3, 11):
+    IMPLICATION = "assert not self.is_acked or self.is_stored\n"
+    MISTAKES["premise within a line"] = (RIGHT + KEPT + IMPLICATION, "not-tested")
 
 _numbers = itertools.count()
 
