@@ -32,6 +32,7 @@ from ._source import (
     MissingSource,
     Source,
     Sources,
+    is_generated,
     source_of,
     sources_of_module,
     with_nested,
@@ -93,7 +94,7 @@ class Imports:
         self._results: dict[types.FunctionType, Drawn | None] = {}
 
         # A module need not be in `sys.modules`, so the functions are asked for their globals.
-        roots = [function.__globals__ for function in functions]
+        roots = [function.__globals__ for function in functions if not is_generated(function)]
         roots += self._modules(cls.__module__ for cls in classes)
         roots.sort(key=lambda variables: str(variables.get("__name__")))
 
@@ -184,7 +185,8 @@ class Imports:
 
             # An import that cannot be read may have done anything.
             if _sources_of(variables) is None or any(map(draws.can_be_reached_from, called)):
-                found.append(os.path.basename(variables.get("__file__") or "the notebook"))
+                unnamed = "the notebook" if "_ih" in variables else "the program"
+                found.append(os.path.basename(variables.get("__file__") or unnamed))
         return found
 
 
@@ -196,7 +198,7 @@ def _file_of(variables: _Variables) -> str | None:
 
 
 def _sources_of(variables: _Variables) -> list[Source] | None:
-    """Returns the file of a module or the cells of a notebook, or `None` if a file is missing."""
+    """Returns the file of a module or the cells of a notebook, or `None` if that is missing."""
     try:
         return sources_of_module(variables)
     except MissingSource:

@@ -331,12 +331,17 @@ def definition_of(function: Any) -> Definition | None:
 def sources_of_module(variables: dict[str, Any]) -> list[Source]:
     """Returns the file that has run with some globals, or the cells of a notebook in their order.
 
-    Raises `MissingSource` if the file is missing, or has been edited since an earlier check.
+    Raises `MissingSource` if there are none, or if the file was edited after an earlier check.
     """
     file = variables.get("__file__")
     if not isinstance(file, str):
-        history = enumerate(variables.get("_ih", ()))
-        return [part for number, text in history for part in _parts_of_cell(f"In[{number}]", text)]
+        if "_ih" in variables:
+            cells = ((f"In[{number}]", text) for number, text in enumerate(variables["_ih"]))
+            return [part for name, text in cells for part in _parts_of_cell(name, text)]
+        # A package without `__init__.py` has run nothing.
+        if "__path__" in variables:
+            return []
+        raise MissingSource(f"Its module has no file. {_ADVICE_FOR_TEXT}")
 
     # Python keeps no code of the top level of a module, so only an earlier text can show an edit.
     source = source_of_file(file)

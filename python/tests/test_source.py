@@ -332,6 +332,23 @@ def test_a_value_from_a_module_without_source_may_have_been_drawn(save):
     assert f"the source of {settings.stem}.pyc is missing" in answer(cls)
 
 
+def test_globals_that_no_file_explains_may_have_been_drawn(save):
+    """So it is in doctest, which keeps the text of an example, but not what ran before it."""
+    file = save(RIGHT.replace("self.me == 0", "self.me == 0 and bool(WORKER)"))
+    names = {"__name__": "typed"}
+    exec(DRAWS, names)
+    exec(compile(file.read_text(), file, "exec"), names)
+    assert "no id or time from the import of the program" in answer(names["Election"])
+
+
+def test_a_package_without_a_file_has_drawn_nothing(save, tmp_path):
+    (tmp_path / "saved_package").mkdir()
+    (tmp_path / "saved_package" / "values.py").write_text("FIRST = 0")
+    source = "from saved_package import values\n" + RIGHT.replace("me == 0", "me == values.FIRST")
+    report = answer(imported(save(source)).Election)
+    assert report.startswith("proved") and "import of" not in report
+
+
 def test_a_repaired_module_of_values_must_be_loaded_again(save):
     settings = save(DRAWS)
     module = imported(save(reader_of_worker(settings)))
@@ -443,7 +460,8 @@ def test_generated_methods_need_no_source(save):
 )
 def test_code_that_no_user_has_written_needs_no_source(base, save):
     source = RIGHT.replace("class Election(", f"{base}\nclass Election(Base, ")
-    assert q.check(imported(save(source)).Election).proved
+    verdict = q.check(imported(save(source)).Election, verbose=True)
+    assert verdict.proved and "the program" not in str(verdict)
 
 
 def test_a_class_of_a_test_is_proved_although_pytest_rewrites_it():
