@@ -32,9 +32,9 @@ from ._source import (
     MissingSource,
     Source,
     Sources,
-    cells_of,
+    is_generated,
     source_of,
-    source_of_file,
+    sources_of_module,
     with_nested,
 )
 
@@ -94,7 +94,7 @@ class Imports:
         self._results: dict[types.FunctionType, Drawn | None] = {}
 
         # A module need not be in `sys.modules`, so the functions are asked for their globals.
-        roots = [function.__globals__ for function in functions]
+        roots = [function.__globals__ for function in functions if not is_generated(function)]
         roots += self._modules(cls.__module__ for cls in classes)
         roots.sort(key=lambda variables: str(variables.get("__name__")))
 
@@ -138,7 +138,7 @@ class Imports:
             # Any other module, such as the script that asks for the check, has only imported them.
             file = _file_of(variables)
             if file and id(variables) in self._used:
-                self._sources.of_file(file)
+                self._sources.require_module(variables, file)
             drawn += [draw for name, draw in self._draws(variables).items() if name in names]
         return drawn
 
@@ -185,7 +185,8 @@ class Imports:
 
             # An import that cannot be read may have done anything.
             if _sources_of(variables) is None or any(map(draws.can_be_reached_from, called)):
-                found.append(os.path.basename(variables.get("__file__") or "the notebook"))
+                unnamed = "the notebook" if "_ih" in variables else "the program"
+                found.append(os.path.basename(variables.get("__file__") or unnamed))
         return found
 
 
@@ -197,12 +198,9 @@ def _file_of(variables: _Variables) -> str | None:
 
 
 def _sources_of(variables: _Variables) -> list[Source] | None:
-    """Returns the file of a module or the cells of a notebook, or `None` if a file is missing."""
-    file = variables.get("__file__")
-    if not isinstance(file, str):
-        return cells_of(variables)
+    """Returns the file of a module or the cells of a notebook, or `None` if that is missing."""
     try:
-        return [source_of_file(file)]
+        return sources_of_module(variables)
     except MissingSource:
         return None
 

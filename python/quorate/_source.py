@@ -15,14 +15,18 @@ import __future__
 import ast
 import contextlib
 import functools
+import hashlib
 import inspect
 import linecache
 import os
+import re
 import sys
 import tokenize
 import types
 import warnings
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from importlib.machinery import ModuleSpec
+from pathlib import Path
 from typing import Any
 
 from ._errors import ProtocolError
@@ -35,11 +39,19 @@ _Head = tuple[int, str]
 #: What must be equal in two code objects, beside their constants. Coverage relies on the lines.
 _COMPARED = ("co_code", "co_linetable", "co_names", "co_varnames", "co_freevars", "co_argcount")
 
+#: The names of texts that no user has written: those that attrs, cattrs, decorator and makefun
+#: generate, and the modules that are built into Python.
+_GENERATED = re.compile(r"<(\w+ generated |\w+-gen-|frozen )")
+
+#: The magics of IPython that run their text with the variables of the notebook.
+_RUNNING_MAGICS = ("time", "capture", "prun")
+
 _ADVICE_FOR_TEXT = (
     "Put that code into a .py file, or into a cell of a notebook without %%time, and run it there."
 )
 _ADVICE_FOR_EDIT = (
-    "Start Python again, or load the module again with importlib.reload and take the class from it."
+    "Start Python again, or call importlib.reload and take the class from the module. If that does "
+    "not help, delete the folder __pycache__."
 )
 _ADVICE_FOR_ENCODING = (
     "Save it as UTF-8, and not as UTF-16 or Windows-1252. For Windows-1252, the first line "
@@ -65,10 +77,10 @@ def with_nested(code: types.CodeType) -> list[types.CodeType]:
 
 
 def is_generated(function: types.FunctionType) -> bool:
-    """Returns true for a method that Python has made from text, for a dataclass or a namedtuple."""
+    """Returns true for a function that a library has written, as Python does for a dataclass."""
     code = function.__code__
     if code.co_filename != "<string>":
-        return False
+        return bool(_GENERATED.match(code.co_filename))
     if str(function.__globals__.get("__name__")).startswith("namedtuple_"):
         return True
 
@@ -100,6 +112,15 @@ def _without_warnings() -> Iterator[None]:
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")
         yield
+
+
+def _definitions_in(scope: ast.AST) -> Iterator[Definition | ast.ClassDef]:
+    """Yields the functions and classes of a scope in their order, but not those within them."""
+    for node in ast.iter_child_nodes(scope):
+        if isinstance(node, Definition | ast.ClassDef):
+            yield node
+        elif not isinstance(node, ast.expr):
+            yield from _definitions_in(node)
 
 
 def _module_of(file: str) -> types.ModuleType | None:
@@ -134,6 +155,14 @@ class Source:
         """Returns the `def` of some code. A lambda, a comprehension or a class has none."""
         statement = self._statements.get((code.co_firstlineno, code.co_name))
         return statement if isinstance(statement, Definition) else None
+
+    def class_named(self, qualified_name: str) -> ast.ClassDef | None:
+        """Returns the last statement that defines a class with some `__qualname__`."""
+        found: list[ast.AST] = [self.tree]
+        for name in qualified_name.replace(".<locals>", "").split("."):
+            inner = (node for outer in found for node in _definitions_in(outer))
+            found = [node for node in inner if node.name == name]
+        return next((node for node in reversed(found) if isinstance(node, ast.ClassDef)), None)
 
     def compiles_to(self, code: types.CodeType) -> bool:
         """Returns true if the text is the source of some loaded code."""
@@ -183,7 +212,7 @@ class Source:
 
         # Tools such as typeguard add their checks in this method of a loader.
         if hasattr(loader, "source_to_code"):
-            code: types.CodeType = loader.source_to_code(self.text, self.file)
+            code: types.CodeType = loader.source_to_code(self.text.encode(), self.file)
             return code
         return None
 
@@ -195,6 +224,10 @@ _executed: dict[str, str] = {}
 
 #: What the present check has read: the source of each file, or the reason why it has none.
 _read: dict[str, Source | str] = {}
+
+#: The file of each module as the first check since its import has read it. The `__spec__` beside
+#: it stands for that import, because `importlib.reload` makes a new one.
+_imported: dict[str, tuple[ModuleSpec, Source]] = {}
 
 
 def forget_files() -> None:
@@ -249,7 +282,7 @@ def _text_and_kind(file: str) -> tuple[str, bool]:
     module = _module_of(file)
     lines = linecache.getlines(file, vars(module) if module else None)
     if lines:
-        return "".join(lines), True
+        return "".join(lines), module is None
     if file.startswith("<"):
         raise MissingSource(f"Python keeps no text for {file}. {_ADVICE_FOR_TEXT}")
     raise MissingSource(f"{file} does not exist. Put it there, or import the code from its file.")
@@ -295,14 +328,64 @@ def definition_of(function: Any) -> Definition | None:
     return source_of(code).definition(code) if code else None
 
 
-def cells_of(variables: dict[str, Any]) -> list[Source]:
-    """Returns the cells that IPython has run with some globals, in their order."""
-    cells = []
-    for number, text in enumerate(variables.get("_ih", ())):
-        # A cell that is not Python has run nothing.
-        with contextlib.suppress(SyntaxError, ValueError):
-            cells.append(_parsed(f"In[{number}]", text, True))
-    return cells
+def sources_of_module(variables: dict[str, Any]) -> list[Source]:
+    """Returns the file that has run with some globals, or the cells of a notebook in their order.
+
+    Raises `MissingSource` if there are none, or if the file was edited after an earlier check.
+    """
+    file = variables.get("__file__")
+    if not isinstance(file, str):
+        if "_ih" in variables:
+            cells = ((f"In[{number}]", text) for number, text in enumerate(variables["_ih"]))
+            return [part for name, text in cells for part in _parts_of_cell(name, text)]
+        # A package without `__init__.py` has run nothing.
+        if "__path__" in variables:
+            return []
+        raise MissingSource(f"Its module has no file. {_ADVICE_FOR_TEXT}")
+
+    # Python keeps no code of the top level of a module, so only an earlier text can show an edit.
+    source = source_of_file(file)
+    spec = variables.get("__spec__")
+    earlier_spec, earlier = _imported.get(file, (None, source))
+    if spec is not None and spec is not earlier_spec:
+        _imported[file] = (spec, source)
+    elif spec and earlier is not source and ast.dump(earlier.tree) != ast.dump(source.tree):
+        raise _changed(file)
+    return [source]
+
+
+def _parts_of_cell(name: str, text: str) -> list[Source]:
+    """Returns a cell, and each text that it gives to a magic such as `%%time`."""
+    try:
+        cell = _parsed(name, text, True)
+    except (SyntaxError, ValueError):
+        # It has run nothing, or it is the options of a magic.
+        return []
+
+    parts = [cell]
+    for statement in cell.tree.body:
+        match statement:
+            case ast.Expr(
+                ast.Call(
+                    ast.Attribute(attr="run_cell_magic" | "run_line_magic"),
+                    [ast.Constant(magic), *_, ast.Constant(str(body))],
+                )
+            ) if magic in _RUNNING_MAGICS:
+                parts += _parts_of_cell(name, body)
+    return parts
+
+
+def hash_of_files(files: Iterable[str], has_gap: bool) -> int:
+    """Returns a 64-bit hash of some files. Their names are left out, so that they may be moved."""
+    # With a gap, the code that runs is not that of the files, so it must not get their hash.
+    contents = {b"gap"} if has_gap else set()
+    for file in files:
+        try:
+            contents.add(_text_and_kind(file)[0].encode(errors="replace"))
+        except MissingSource:
+            # A module of constants needs no source, and may be bytecode.
+            contents.add(Path(file).read_bytes() if os.path.isfile(file) else b"")
+    return int.from_bytes(hashlib.sha256(b"\0".join(sorted(contents))).digest()[:8], "big")
 
 
 class Sources:
@@ -326,7 +409,7 @@ class Sources:
             self._gap = f"the source of {what} is missing, and {harm}. {missing}"
 
     def require(self, function: types.FunctionType) -> None:
-        """Compares a function with its source. One that Python has generated needs none."""
+        """Compares a function with its source. A generated function needs none."""
         if not is_generated(function):
             self._compare(function.__code__, function.__name__)
 
@@ -346,12 +429,30 @@ class Sources:
 
     def of_file(self, file: str) -> Source | None:
         """Returns the source of a file. Its code must have been given to `require` before."""
-        if file in self._unreliable:
+        if file in self._unreliable or _GENERATED.match(file):
             return None
         try:
             return source_of_file(file)
         except MissingSource as missing:
             self._note(os.path.basename(file), file, missing)
+            return None
+
+    def require_module(self, variables: dict[str, Any], file: str) -> None:
+        """Records a gap if nothing shows how a module has computed its globals."""
+        try:
+            sources_of_module(variables)
+        except MissingSource as missing:
+            self._note(os.path.basename(file), file, missing)
+
+    def statement_of(self, cls: type, variables: dict[str, Any]) -> tuple[str, ast.ClassDef] | None:
+        """Finds a class that has no code by its name, in the module that has some globals."""
+        try:
+            for source in reversed(sources_of_module(variables)):
+                if statement := source.class_named(cls.__qualname__):
+                    return source.file, statement
+            raise MissingSource(f"Its module has no class statement for it. {_ADVICE_FOR_TEXT}")
+        except MissingSource as missing:
+            self._note(cls.__name__, "<string>", missing)
             return None
 
     def definition(self, code: types.CodeType) -> Definition | None:
@@ -363,6 +464,11 @@ class Sources:
         """Returns true if any source has been missing."""
         return self._gap is not None
 
+    def require_for_certificate(self) -> None:
+        """Raises `ProtocolError` if any source is missing, because a certificate is a proof."""
+        if self._gap is not None:
+            raise ProtocolError(f"No certificate can be made or verified, because {self._gap}")
+
     def notes_on(self, outcome: str, is_check: bool) -> list[str]:
         """Returns what a verdict must say of missing source, or raises `ProtocolError`.
 
@@ -373,4 +479,4 @@ class Sources:
         if is_check and outcome != "violated":
             raise ProtocolError(f"No counterexample was found, but there is no proof: {self._gap}")
         assert outcome != "proved", "only a check proves anything"
-        return [f"Only a counterexample can be relied on, because {self._gap}"]
+        return [f"Only a counterexample can be relied on, and nothing is proved: {self._gap}"]
