@@ -6,8 +6,8 @@ import contextlib
 import inspect
 import sys
 import types
-from collections.abc import Iterator
-from typing import Any, NoReturn
+from collections.abc import Callable, Iterator
+from typing import Any, NoReturn, TypeVar
 
 from . import _virtual
 from ._api import Step
@@ -16,6 +16,8 @@ from ._live import Live
 from ._module_state import Changes, ModuleState
 from ._places import running_place
 from ._replay import Histories, one_at_a_time
+
+T = TypeVar("T")
 
 
 class _Guard(_virtual.World):
@@ -58,7 +60,13 @@ class Inspector(_virtual.World):
     A method of such an object runs with the clock, the id and the modules of its own process.
     """
 
-    def __init__(self, histories: Histories, module_state: ModuleState, predicate: str) -> None:
+    def __init__(
+        self, histories: Histories, module_state: ModuleState, predicate: str, has_floats: bool
+    ) -> None:
+        """If it `has_floats`, its processes get a float in the place of each `Time`."""
+        self._has_floats = has_floats
+        #: The latest process that it has shown with a `Time`.
+        self.with_open_times: Live | None = None
         self._module_state = module_state
         self._histories = histories
         self._predicate = predicate
@@ -84,6 +92,12 @@ class Inspector(_virtual.World):
             self._enter(None)
             try:
                 live = self._lives[history_name] = history.replayer.replay(history)
+                if live.world.has_open_times:
+                    self.with_open_times = live
+                if live.world.has_open_times and self._has_floats:
+                    with contextlib.closing(live):
+                        live = history.replayer.replay_with_numbers(history, live)
+                    self._lives[history_name] = live
                 live.world.transactions.hide_uncommitted()
                 self._adopt(live, [*live.attributes.values(), *live.changes.values()])
             finally:
@@ -173,6 +187,32 @@ class Inspector(_virtual.World):
     def refuse(self, message: str) -> NoReturn:
         self._refusal = ProtocolError(message, running_place())
         raise self._refusal
+
+
+def inspected(
+    subject: Any, predicate: str, evaluate: Callable[[Inspector], T], holds: Callable[[T], bool]
+) -> T:
+    """Returns the result of a predicate that may read the objects of replayed processes.
+
+    If it fails on an object with a `Time`, it must fail with floats too. Otherwise the check starts
+    again with floats.
+    """
+    inspector = Inspector(subject.histories, subject.module_state, predicate, has_floats=False)
+    try:
+        with inspector.activated():
+            result = evaluate(inspector)
+    except ProtocolError as error:
+        if inspector.with_open_times and isinstance(error.__cause__, TypeError):
+            inspector.with_open_times.need_numbers()
+        raise
+
+    if inspector.with_open_times and not holds(result):
+        second = Inspector(subject.histories, subject.module_state, predicate, has_floats=True)
+        with second.activated():
+            holds_with_floats = holds(evaluate(second))
+        if holds_with_floats:
+            inspector.with_open_times.need_numbers()
+    return result
 
 
 def _receiver(frame: types.FrameType) -> Any:

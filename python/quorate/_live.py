@@ -45,7 +45,7 @@ from ._module_state import Changes, ModuleState
 from ._places import free_name, running_place, waiting_place
 from ._replay_bounds import Bounds
 from ._roles import SERVED
-from ._surroundings import Surroundings
+from ._surroundings import Numbers, Surroundings
 from ._tasks import INCARNATION, REQUESTS, Origin, Reply, Request, Wait, finish, method_of
 
 #: The name of the action, and under synchrony of the timer, by which a stopped cascade goes on.
@@ -110,6 +110,8 @@ class _Loop(EventLoop):
         self._timers = timers
         #: The callbacks that join the next turn.
         self.polled: list[asyncio.Handle] = []
+        #: The timers among those that were due when they were set, with their delays, in order.
+        self._due: list[tuple[asyncio.Handle, Any]] = []
         #: The tasks that work on a request which would be made again after a crash.
         self.requests: dict[Task, Any] = {}
         #: The tasks for calls of services that only `gather` or `wait_for` can see.
@@ -128,10 +130,21 @@ class _Loop(EventLoop):
         return super().call_later(delay, callback, *arguments, context=context)
 
     def add_timer(self, handle: asyncio.TimerHandle, delay: Any) -> None:
-        if delay <= 0:
-            self.polled.append(handle)
-        else:
+        if delay > 0:
             self._timers.add(handle, float(delay))
+            return
+
+        # It is due, and so joins the next turn. There it comes before those with later deadlines.
+        self._due = [(other, since) for other, since in self._due if _is_in(other, self.polled)]
+        first = sum(since < delay for _, since in self._due)
+        last = sum(since <= delay for _, since in self._due)
+        rank = self.world.step.pick("any_of", range(last, first - 1, -1)) if first < last else last
+        if rank < len(self._due):
+            follower = self._due[rank][0]
+            self.polled.insert([other is follower for other in self.polled].index(True), handle)
+        else:
+            self.polled.append(handle)
+        self._due.insert(rank, (handle, delay))
 
     def remove_timer(self, handle: asyncio.TimerHandle) -> None:
         self._timers.remove(handle)
@@ -152,6 +165,11 @@ class _Loop(EventLoop):
         )
 
     run_forever = run_until_complete = stop = close = set_task_factory = _refuse_control
+
+
+def _is_in(handle: asyncio.Handle, handles: list[asyncio.Handle]) -> bool:
+    """Does what `in` does, but without `==`, which compares the deadlines of timers."""
+    return any(other is handle for other in handles)
 
 
 def _is_called_from(*names: str) -> bool:
@@ -177,8 +195,14 @@ class Live:
     """A process from its boot, or from a state of plain data. It is the `tasks` of its steps."""
 
     def __init__(
-        self, handlers: Handlers, me: int, attributes: dict[str, Any], has_booted: bool
+        self,
+        handlers: Handlers,
+        me: int,
+        attributes: dict[str, Any],
+        has_booted: bool,
+        numbers: Numbers | None = None,
     ) -> None:
+        """With `numbers`, it repeats a run of another process, and gets a float at each reading."""
         self._handlers = handlers
         self._me = me
         self._role = handlers.roles[me]
@@ -194,7 +218,7 @@ class Live:
         #: What it has changed in the modules and classes of packages.
         self.changes: Changes = {}
 
-        self.world = Surroundings(handlers, step, boots, has_booted)
+        self.world = Surroundings(handlers, step, boots, has_booted, numbers)
         self.counts = self.world.counts
         self._timers = Timers(self.world, self._note_line)
         self._waits = Waits(
@@ -214,7 +238,7 @@ class Live:
         self._handler_tasks: dict[Task, _Handler] = {}
         #: The other tasks, and the results of `gather`, that have ended with an exception.
         self._failed: list[asyncio.Future[Any]] = []
-        #: The task that has run last.
+        #: The task that has run last, unless it has ended.
         self.last_task: Task | None = None
         self._has_had_request = False
         #: If it is set, it gets the line of each effect, for the listing of a counterexample.
@@ -308,7 +332,7 @@ class Live:
 
     def use_step(self, step: Step) -> None:
         """Lets `step` record all that the code does from now on."""
-        self.world.step = step
+        self.world.use_step(step)
         step.tasks = self
         step.reads |= READS_ME
         object.__setattr__(self.process, "_quorate", step)
@@ -436,6 +460,9 @@ class Live:
                 _request.set((arguments, self._accepted))
 
         name = arguments[0] if call.handler == "action" else call.handler
+        # An action does not begin again while it waits. Its first run may have begun in this turn.
+        if call.handler == "action" and name in self._handler_names():
+            return
         result = self._handlers.call_handler(call, self.process, arguments)
         self._start_task(name, result, is_action=call.handler == "action")
         if call.handler == "start" and issubclass(self._role.cls, Service):
@@ -516,9 +543,12 @@ class Live:
             asyncio._set_running_loop(outer_loop)
 
     def _close_generator(self, generator: Any) -> None:
-        """Runs the `finally` blocks of an abandoned async generator, as the standard loop does."""
+        """Runs the `finally` blocks of an abandoned async generator, as the standard loop does.
+
+        That loop makes the task only in the next turn, so the blocks run in the turn after it.
+        """
         if self._loop.is_running():
-            self._loop.create_task(generator.aclose())
+            self._loop.call_soon(self._loop.create_task, generator.aclose())
 
     def run_callback(self) -> None:
         """Runs the next callback, and raises an exception that it has left uncaught."""
@@ -614,6 +644,8 @@ class Live:
 
     def _end_task(self, task: Any) -> None:
         """Takes the result of a task that has just ended."""
+        # Its exception refers to its variables, and would keep a generator in one from closing.
+        self.last_task = None
         self._loop.tasks.pop(task, None)
         self._loop.requests.pop(task, None)
         self._loop.private_tasks.discard(task)

@@ -1,8 +1,8 @@
 """The timers of a replayed process's event loop, as timers of the engines.
 
 The engines decide when a timer fires. They never let one overtake a shorter timer that was set no
-later. `asyncio` promises more: timers with one deadline fire in the order of their creation. So
-those share one timer of the engines.
+later. Timers with one deadline fire in any order, as `asyncio` documents. Their real deadlines are
+microseconds apart, so a busy loop may run other callbacks and take other events between them.
 """
 
 from __future__ import annotations
@@ -33,9 +33,9 @@ _DELAY_MAX = 1e8
 
 @dataclasses.dataclass(eq=False)
 class _Timer:
-    """A timer of the engines. It has all timers of the loop that one event has set for one time."""
+    """A timer of the loop, which is also one of the engines."""
 
-    handles: list[asyncio.Handle]
+    handle: asyncio.Handle
     name: str
     #: One of the values of `_KINDS`, or "timer" for any other callback.
     kind: str
@@ -51,6 +51,12 @@ class _Timer:
     is_running: bool = False
     #: By how much the engines' timer is longer, so that it fires after those that were set earlier.
     extra_ticks: int = 0
+
+
+def _is_tie(first: _Timer, second: _Timer) -> bool:
+    """Returns true if one event has set two timers of `asyncio` for one deadline."""
+    are_of_loop = first.is_of_loop and second.is_of_loop
+    return are_of_loop and (first.set_at, first.ticks) == (second.set_at, second.ticks)
 
 
 class Timers:
@@ -92,16 +98,16 @@ class Timers:
             ticks += elapsed + 1
         now = self._world.timeline.now
         kind = _KINDS.get(getattr(handle._callback, "__name__", ""), "timer")  # type: ignore[attr-defined]
-        for timer in self._timers:
-            is_open = timer.is_of_loop and not timer.is_running
-            if is_open and (timer.set_at, timer.ticks) == (now, ticks):
-                timer.handles.append(handle)
-                timer.elapsed = elapsed
-                timer.kind = kind if timer.kind == "sleep" else timer.kind
-                return
+
+        # Two calls of `call_at` for one deadline have other delays if the clock is read between
+        # them. The engines compare only durations, and would always fire the later call first.
+        for other in self._timers:
+            is_of_event = other.is_of_loop and other.set_at == now
+            if is_of_event and other.elapsed + other.ticks == elapsed + ticks:
+                elapsed, ticks = other.elapsed, other.ticks
 
         name = self._name(kind, place)
-        self._timers.append(_Timer([handle], name, kind, now, elapsed, ticks, is_of_loop=True))
+        self._timers.append(_Timer(handle, name, kind, now, elapsed, ticks, is_of_loop=True))
         self._note_line(place)
 
     def add_own(self, awaited: Awaitable, callback: Callable[[], Any]) -> Any:
@@ -116,7 +122,7 @@ class Timers:
         name = self._name(kind, awaited.place)
         now, elapsed = self._world.timeline.now, self._world.ticks_since_event()
         ticks = round((awaited.ms or 0) * 1000)
-        self._timers.append(_Timer([handle], name, kind, now, elapsed, ticks, awaited.at))
+        self._timers.append(_Timer(handle, name, kind, now, elapsed, ticks, awaited.at))
         self._note_line(awaited.place)
         return handle
 
@@ -127,10 +133,7 @@ class Timers:
 
     def remove(self, handle: asyncio.Handle) -> None:
         """Forgets a timer of the loop."""
-        for timer in list(self._timers):
-            timer.handles = [other for other in timer.handles if other is not handle]
-            if not timer.handles:
-                self._timers.remove(timer)
+        self._timers = [timer for timer in self._timers if timer.handle is not handle]
 
     def fire(self, name: str) -> list[asyncio.Handle]:
         """Lets the time of a timer pass, and returns its callbacks. A user's timer has none."""
@@ -139,6 +142,9 @@ class Timers:
         )
         if timer is None:
             return []
+        is_first = not any(
+            _is_tie(other, timer) for other in self._timers[: self._timers.index(timer)]
+        )
         self._timers.remove(timer)
         self._published.discard(name)
 
@@ -150,18 +156,24 @@ class Timers:
         # The engines only compare durations, so they let two sleeps of 1 s and 9.5 s overtake a
         # timer of 10 s. A real loop would first run that timer.
         overdue = [other for other in self._timers if self._is_due_before(other, timer)]
-        handles = []
-        for other in sorted(overdue, key=functools.cmp_to_key(self._compare_deadlines)):
-            self._timers.remove(other)
-            handles += other.handles
-        return handles + timer.handles
+        overdue.sort(key=functools.cmp_to_key(self._compare_deadlines))
+
+        # An idle loop usually runs all timers of one deadline in one turn. A search could reach
+        # that run by overlaps, but their bound would soon leave it out.
+        equals = [other for other in self._timers if other.is_running and _is_tie(other, timer)]
+        if not (equals and is_first and self._world.step.pick("any_of", (True, False))):
+            equals = []
+
+        self._timers = [other for other in self._timers if other not in (*overdue, *equals)]
+        return [fired.handle for fired in (*overdue, timer, *equals)]
 
     def _is_due_before(self, first: _Timer, second: _Timer) -> bool:
         """Returns true if one timer of `asyncio` surely has an earlier deadline than another."""
         if not (first.is_of_loop and second.is_of_loop) or self._world.has_engine_clock:
             return False
-        earlier = Bound(first.set_at, second.set_at, second.ticks - first.ticks - 1)
-        return self._world.timeline.implies(earlier)
+        # The readings of the clock within an event must not set two equal deadlines apart.
+        lead = second.ticks - first.ticks + min(second.elapsed - first.elapsed, 0)
+        return self._world.is_sure(Bound(first.set_at, second.set_at, lead - 1))
 
     def _compare_deadlines(self, first: _Timer, second: _Timer) -> int:
         return self._is_due_before(second, first) - self._is_due_before(first, second)
@@ -178,12 +190,12 @@ class Timers:
             if timer.is_running or not has_new_timers:
                 continue
 
-            # The engines let a timer overtake an equally long one, which `asyncio` never does.
-            equals = [
-                other for other in self._timers if other.is_running and other.ticks == timer.ticks
-            ]
-            if timer.is_of_loop and equals:
-                timer.extra_ticks = 1 + max(equal.extra_ticks for equal in equals)
+            # The engines let a timer overtake an equally long one. But if an earlier event has set
+            # that one, it has the earlier deadline.
+            for other in self._timers if timer.is_of_loop else ():
+                if other.is_running and other.ticks == timer.ticks:
+                    lag = other.extra_ticks + (other.set_at != timer.set_at)
+                    timer.extra_ticks = max(timer.extra_ticks, lag)
             timer.is_running = True
             if timer.at is None or timer.at == -math.inf:
                 effects.append(("set_timer", name_of(timer.name), timer.ticks + timer.extra_ticks))

@@ -24,7 +24,7 @@ from . import _diagnosis
 from ._api import Step
 from ._core import Frozen
 from ._driver import Driver
-from ._errors import Place, ProtocolError
+from ._errors import NeedsNumbers, Place, ProtocolError
 from ._handlers import Call, Result
 from ._objects import attributes_of
 from ._order import Different
@@ -85,8 +85,12 @@ class PlainRun:
         """Takes the next step, and raises an error if its result differs. `steps.rs` calls it."""
         call = Call(*fields)
         if driver.roles[call.me].is_replayed:
-            # Its objects are real already. So all that is left to do is to use none of the search.
-            if driver.replayer.step(call, may_use_kept=False)[0] != expected:
+            # Its objects are real already. What is left is to use plain numbers for its times.
+            try:
+                result, _ = driver.replayer.step(call, is_shown=True)
+            except NeedsNumbers as error:
+                driver.subject.start_again_for(error)
+            if result != expected:
                 raise _diagnosis.nondeterministic(driver, call)
             return
 

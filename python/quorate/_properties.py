@@ -43,7 +43,7 @@ from ._declaration import Declaration, head, listed_names, refuse_coroutine
 from ._diagnosis import hidden_mistake
 from ._driver import Driver
 from ._errors import NeedsReplay, ProtocolError, caller
-from ._guards import Inspector
+from ._guards import Inspector, inspected
 from ._inspection import returns_value
 from ._instants import Suspended, with_answers
 from ._replay import HISTORY, Hidden
@@ -617,11 +617,11 @@ class Property:
         if not self._subject.has_replay:
             return self._truth_of_view(driver, who, view)
 
-        subject: Any = self._subject
-        inspector = Inspector(subject.histories, subject.module_state, self._method)
-        with inspector.activated():
+        def evaluate(inspector: Inspector) -> tuple[Truth, int]:
             self._inspector = inspector
             return self._truth_of_view(driver, who, view)
+
+        return inspected(self._subject, self._method, evaluate, lambda result: result[0][1])
 
     def _truth_of_view(self, driver: Driver, who: int | None, view: Any) -> tuple[Truth, int]:
         states, messages, outputs = view

@@ -47,7 +47,8 @@ from ._live import (
 )
 from ._objects import Record, Unfreezable, attributes_of
 from ._places import waiting_frame, waiting_place
-from ._surroundings import read_engine_clock
+from ._plain_numbers import Event, Repetition
+from ._surroundings import Numbers, read_engine_clock
 from ._tasks import ABANDONED, INCARNATION, REQUESTS, RESUMABLE, Reply
 
 #: The attribute with the name of the history.
@@ -96,6 +97,13 @@ class History:
     calls: frozenset[Any] = frozenset()
     has_tasks: bool = False
     name: str = ""
+
+    def events(self) -> list[History]:
+        """Returns the history after each of its events, the earliest first."""
+        events = [self]
+        while events[-1].earlier is not None:
+            events.append(events[-1].earlier)
+        return events[::-1]
 
 
 class Histories:
@@ -183,9 +191,15 @@ class Replayer:
         self.bounds_met: set[str] = set()
         #: The phrases for what some process has repeated as if it would never end.
         self.endless: set[str] = set()
+        self._repetition = Repetition(handlers, self._new_live, self._run_event)
+        #: Each set of points that some step has run with floats too.
+        self._confirmed: set[int] = set()
 
-    def step(self, call: Call, may_use_kept: bool = True) -> tuple[Result, int]:
-        """Returns the result of a call, and the points of the code that it has run."""
+    def step(self, call: Call, is_shown: bool = False) -> tuple[Result, int]:
+        """Returns the result of a call, and the points of the code that it has run.
+
+        A step that `is_shown` uses nothing of the search, and is repeated with plain numbers.
+        """
         unchanged = (call.state, self._codec.freeze(()))
         history = self._history_of(call)
         # A search for symmetry gives one process the state of another.
@@ -208,7 +222,7 @@ class Replayer:
             ):
                 with_answers(step, read_engine_clock, step)
 
-            live = self._live(call, history, may_use_kept)
+            live = self._live(call, history, may_use_kept=not is_shown)
             try:
                 attempt, points = self._subject.coverage.trace(
                     self._run_first, live, step, call, mistakes=mistakes
@@ -220,9 +234,12 @@ class Replayer:
                 live.close()
                 raise
             except BaseException as error:
-                live.close()
-                if step.refusal:
-                    raise step.refusal from None
+                try:
+                    if step.refusal:
+                        raise step.refusal from None
+                    self._confirm(live, self._history_after(call, history, live, step.draws))
+                finally:
+                    live.close()
                 return (*unchanged, step.draws, self._describe(_only_cause(error))), points
             finally:
                 self._subject.inspection.check_shared(call.handler)
@@ -233,9 +250,40 @@ class Replayer:
                 live = self._again(call, history, step.draws[:draw_count], stop.callbacks)
                 draw_count = len(live.step.draws)
 
+            # To repeat each step would triple the time of a search. But where a `Time` lets code do
+            # less, that usually happens on every path through the same lines.
+            if is_shown or (live.world.has_open_times and points not in self._confirmed):
+                self._confirmed.add(points)
+                draws = live.step.draws[:draw_count]
+                try:
+                    self._confirm(live, self._history_after(call, history, live, draws))
+                except ProtocolError:
+                    live.close()
+                    raise
+
             points |= self._changes(live)
             state, effects = self._conclude(call, history, live, draw_count, stop)
             return (state, effects, step.draws, None), points
+
+    def _confirm(self, live: Live, history: History) -> None:
+        """Raises `NeedsNumbers` unless a process would have the same history with floats."""
+        if live.world.has_open_times:
+            self.replay_with_numbers(history, live).close()
+
+    def replay_with_numbers(self, history: History, original: Live) -> Live:
+        """Returns a process that has had the history of `original` with floats for its times.
+
+        Raises `NeedsNumbers` if it does anything else then.
+        """
+        events = [Event(past.event, past.draws, past.callbacks) for past in history.events()]
+        return self._repetition.with_numbers(events) or original.need_numbers()
+
+    def _run_event(self, live: Live, step: Step, event: Event) -> None:
+        # With floats it may take another path, and so change other state of a package.
+        live.use_step(step)
+        with live.activated(), self._subject.module_state.following():
+            self._run_with_answers(live, event.call, event.callbacks)
+            live.publish()
 
     def _goes_on(self, call: Call) -> bool:
         """Returns true if a call lets a stopped cascade go on."""
@@ -282,25 +330,24 @@ class Replayer:
                 calls.discard((sender, message.number))
         return tuple(sorted(calls))
 
+    def _new_live(self, call: Call, numbers: Numbers | None = None) -> Live:
+        """Returns a process in the state of a call, which must be plain data."""
+        attributes = self._codec.thaw(call.state)
+        attributes.pop(ABANDONED, None)
+        return Live(self._handlers, call.me, attributes, call.handler != "start", numbers)
+
     def _live(self, call: Call, history: History | None, may_use_kept: bool = True) -> Live:
         """Returns a process that is in the state of a call, and that nobody else has."""
         if history is None:
-            attributes = self._codec.thaw(call.state)
-            attributes.pop(ABANDONED, None)
-            return Live(self._handlers, call.me, attributes, call.handler != "start")
+            return self._new_live(call)
         kept: Live | None = self._subject.histories.take(history) if may_use_kept else None
         return kept or self.replay(history)
 
     def replay(self, history: History) -> Live:
         """Returns a new process that has had a history. Raises `ProtocolError` if it differs."""
-        events = []
-        earlier: History | None = history
-        while earlier is not None:
-            events.append(earlier)
-            earlier = earlier.earlier
-
-        live = self._live(events[-1].event, None)
-        for past in reversed(events):
+        events = history.events()
+        live = self._new_live(events[0].event)
+        for past in events:
             call = past.event
             step = Step(self._handlers, call.handler, call.me, past.draws)
             try:
@@ -373,6 +420,9 @@ class Replayer:
         """Refuses a bug that a broad `except` has caught, because the code would do less."""
         for mistake, place in mistakes.items():
             if place and not live.is_pending(mistake):
+                # It may be a `Time` that is at fault. If not, the refusal comes again with floats.
+                if live.world.has_open_times and isinstance(mistake, TypeError):
+                    live.need_numbers()
                 raise _diagnosis.hidden_mistake(mistake, place, is_replayed=True)
 
     def _choose_stop(self, call: Call, history: History | None, attempt: _Attempt) -> _Stop:
@@ -435,7 +485,6 @@ class Replayer:
         The code has made `draw_count` draws. The choice of where to stop comes after those.
         """
         step = live.step
-        draws = tuple(result for _, _, result in step.draws[:draw_count])
         try:
             effects = self._codec.freeze((*step.effects, *self._publish(live)))
             with live.activated(is_repeated=True):
@@ -458,16 +507,13 @@ class Replayer:
             live.close()
             return self._codec.freeze(attributes), effects
 
-        # To go on only makes the latest event longer. So the state is then the same as if the
-        # cascade had never stopped.
-        event = call
-        if earlier is not None and self._goes_on(call):
-            event, draws, earlier = earlier.event, (*earlier.draws, *draws), earlier.earlier
-        history = History(self, earlier, event, draws, len(live.marks), stop.is_chosen)
+        history = self._history_after(call, earlier, live, step.draws[:draw_count])
+        history.is_chosen_stop = stop.is_chosen
         history.outcome = self._outcome(live)
         history.calls = live.awaited_calls()
         history.has_tasks = bool(live.tasks())
 
+        earlier, event, draws = history.earlier, history.event, history.draws
         beginning = earlier.name if earlier else (self._handlers.identity, event.me, event.state)
         key = (beginning, event.handler, event.arguments, draws, history.callbacks, stop.is_chosen)
         known = self._subject.histories.add(history, self._codec.freeze(key))
@@ -476,6 +522,18 @@ class Replayer:
         self._subject.histories.keep(known, live)
         attributes[HISTORY] = known.name
         return self._codec.freeze(attributes), effects
+
+    def _history_after(
+        self, call: Call, earlier: History | None, live: Live, draws: list[Any]
+    ) -> History:
+        """Returns the history, without a name, of a process whose code has just made these draws."""
+        results = tuple(result for _, _, result in draws)
+        # To go on only makes the latest event longer. So the state is then the same as if the
+        # cascade had never stopped.
+        if earlier is not None and self._goes_on(call):
+            results = (*earlier.draws, *results)
+            return History(self, earlier.earlier, earlier.event, results, len(live.marks))
+        return History(self, earlier, call, results, len(live.marks))
 
     def _attributes(self, call: Call, live: Live, step: Step) -> Record:
         """Returns the attributes of a state, without the name of its history."""

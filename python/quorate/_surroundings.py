@@ -10,7 +10,7 @@ import asyncio
 import hashlib
 import random
 from collections.abc import Sequence
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 from . import _virtual
 from ._api import Step
@@ -44,10 +44,23 @@ def read_engine_clock(step: Step) -> int:
     return reading_of(step.draw(*draw))._quorate_key[1]
 
 
+class Numbers(NamedTuple):
+    """What a process needs to repeat, with floats, a run in which its times had no numbers."""
+
+    #: The time of each moment.
+    ticks: dict[int, int]
+    #: The bounds that were sure when the timers asked for them, each with the moment of that.
+    sure: set[tuple[int, Bound]]
+    #: For each step, the positions of its draws about times. Floats need no such draws.
+    draws_of_times: list[set[int]]
+
+
 class Surroundings(_virtual.World):
     """What one process gets from `time`, `random` and `uuid`, from one boot on."""
 
-    def __init__(self, handlers: Handlers, step: Step, boot: int, has_booted: bool) -> None:
+    def __init__(
+        self, handlers: Handlers, step: Step, boot: int, has_booted: bool, numbers: Numbers | None
+    ) -> None:
         """`boot` is the number of boots so far. Unless it `has_booted`, the next event is one."""
         #: The step that is being taken.
         self.step = step
@@ -75,6 +88,12 @@ class Surroundings(_virtual.World):
         # Under synchrony a restart comes at a time that only the engines know.
         if has_booted or (restarts and self._is_timed):
             self.timeline.advance()
+        #: Whether code has got a `Time` in the place of a float.
+        self.has_open_times = False
+        #: The numbers that it repeats a run with, and what it collects for such a repetition.
+        self._numbers = numbers
+        self._sure: set[tuple[int, Bound]] = set()
+        self._draws_of_times: list[set[int]] = []
         self._id_count = 0
         self._seeded: dict[random.Random, random.Random] = {}
         self._caches: dict[Any, Any] = {}
@@ -85,6 +104,24 @@ class Surroundings(_virtual.World):
         self.forgotten: list[ProtocolError] = []
         bounds = Bounds(*handlers.replay_bounds)
         self.counts = Counts(bounds, handlers.has_duplicates, not self.has_engine_clock)
+
+    def use_step(self, step: Step) -> None:
+        """Lets `step` record all draws from now on."""
+        self.step = step
+        self._draws_of_times.append(set())
+
+    def numbers(self) -> Numbers:
+        """Returns times that agree with all that the code has learned about its clock so far."""
+        return Numbers(self.timeline.example(), set(self._sure), list(self._draws_of_times))
+
+    def is_sure(self, bound: Bound) -> bool:
+        """Returns true if a bound holds for all times that are possible."""
+        if self._numbers is not None:
+            return (self.timeline.now, bound) in self._numbers.sure
+        is_sure = self.timeline.implies(bound)
+        if is_sure:
+            self._sure.add((self.timeline.now, bound))
+        return is_sure
 
     def begin_event(self) -> None:
         """Reads the clock of the engines for a new event, if they give one."""
@@ -118,18 +155,24 @@ class Surroundings(_virtual.World):
     def same_seconds(self, start: int) -> Any:
         """Reads the clock, which shows what it has shown last."""
         reading = self.last_seconds(start)
-        return float(reading) if self._has_floats else reading
+        if self._has_floats:
+            return float(reading)
+        self.has_open_times |= type(reading) is _virtual.Time
+        return reading
 
     def last_seconds(self, start: int) -> Any:
         """Returns what the clock shows, without fixing any moment."""
         if self.has_engine_clock:
             return start + self._read_ticks / TICKS
+        if self._numbers is not None:
+            return start + (self._numbers.ticks[self.timeline.now] + self.timeline.elapsed) / TICKS
         return _virtual.Time(self, {self.timeline.now: 1}, start + self.timeline.elapsed / TICKS)
 
     def seconds_at(self, moment: int) -> float:
         # A boot has only one time, so a proof does not cover a quick restart or a late start.
         if moment == BOOT and not self._has_shown_boot and self._can_choose():
             self._has_shown_boot = True
+            self._note_draw_of_time()
             self._pick("any_of", [None], [None], "value of the clock", self._since_crash)
 
         self._has_shown_time = True
@@ -146,9 +189,14 @@ class Surroundings(_virtual.World):
             longest = int(min(latest - earliest, LONG_WAIT_TICKS))
             between = [longest // divisor for divisor in (2, 10, 100, 1000)]
             waits = (SHORT_WAIT_TICKS, longest)
+            self._note_draw_of_time()
             ticks += self._pick("any_of", waits, between, "values of the clock", self._since_crash)
         self.timeline.fix(moment, ticks)
         return ticks / TICKS
+
+    def _note_draw_of_time(self) -> None:
+        """Notes that the next draw decides something about a time."""
+        self._draws_of_times[-1].add(len(self.step.draws))
 
     def _can_choose(self) -> bool:
         """Returns false within a predicate or a condition, which are no steps."""
@@ -162,6 +210,7 @@ class Surroundings(_virtual.World):
         # Where delays have bounds, only the engines know which times are possible.
         if self._is_timed or not self._can_choose():
             self.need_numbers()
+        self._note_draw_of_time()
         holds = bool(self.step.pick("any_of", (True, False)))
         self.timeline.add(bound if holds else bound.negated())
         return holds

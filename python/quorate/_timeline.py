@@ -11,6 +11,7 @@ times, as a zone does (decision 0081).
 from __future__ import annotations
 
 import collections
+import copy
 import math
 from typing import NamedTuple
 
@@ -19,6 +20,9 @@ BOOT = 1
 
 #: No run takes longer than ten years. So a check of a deadline against a huge limit is no choice.
 _TICKS_MAX = 10 * 365 * 86_400 * 1_000_000
+
+#: How long after its earliest time `example` puts a moment, if nothing comes between.
+_MARGIN_TICKS = 1000
 
 
 class Bound(NamedTuple):
@@ -69,6 +73,17 @@ class Timeline:
         if moment in self._fixed:
             return self._fixed[moment], self._fixed[moment]
         return -int(self._distance(moment, 0)), self._distance(0, moment)
+
+    def example(self) -> dict[int, int]:
+        """Returns a time for each moment, so that all bounds hold.
+
+        Each keeps some distance from its bounds if it can, since sums of floats are not exact.
+        """
+        fixed = copy.deepcopy(self)
+        for moment in range(self.now + 1):
+            earliest, latest = fixed.span(moment)
+            fixed.fix(moment, earliest + int(min((latest - earliest) / 4, _MARGIN_TICKS)))
+        return fixed._fixed
 
     def decides(self, bound: Bound) -> bool | None:
         """Returns whether a bound holds, or `None` if some times meet it and others do not."""

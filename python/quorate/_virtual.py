@@ -22,7 +22,6 @@ import datetime
 import functools
 import gc
 import importlib
-import logging
 import math
 import os
 import random
@@ -36,7 +35,7 @@ import warnings
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn
 
-from . import _sqlite
+from . import _logging, _sqlite
 from ._errors import is_library
 from ._timeline import Bound
 
@@ -154,6 +153,8 @@ class World:
 
 class _Thread(threading.local):
     world: World | None = None
+    #: Whether the running code makes or sends a record of the log, which nobody will read.
+    is_unobserved = False
 
 
 _here = _Thread()
@@ -184,6 +185,17 @@ def entered(world: World) -> Iterator[None]:
         yield
     finally:
         _here.world = outer
+
+
+@contextlib.contextmanager
+def _unobserved() -> Iterator[None]:
+    """Gives a block one fixed time, because only a log that is discarded shows what it reads."""
+    outer = _here.is_unobserved
+    _here.is_unobserved = True
+    try:
+        yield
+    finally:
+        _here.is_unobserved = outer
 
 
 def _world() -> World | None:
@@ -224,7 +236,13 @@ class Time:
         self._constant = constant
 
     def _need_float(self, *_: Any) -> NoReturn:
+        if _here.is_unobserved:
+            raise TypeError("this time has no number")
         self._world.need_numbers()
+
+    def _class(self) -> type:
+        # `logging` asks whether the argument of a message is a mapping.
+        return float if _here.is_unobserved else self._need_float()
 
     def __add__(self, other: Any) -> Any:
         factors = dict(self._factors)
@@ -307,6 +325,8 @@ class Time:
     __deepcopy__ = __copy__
 
     def __float__(self) -> float:
+        if _here.is_unobserved:
+            return float(self._constant)
         seconds = self._world.seconds_at
         return self._constant + sum(
             factor * seconds(moment) for moment, factor in self._factors.items()
@@ -320,7 +340,7 @@ class Time:
     # Functions in C, such as `datetime.fromtimestamp`, ask for the first if they get no `float`.
     # `isinstance` asks for the last if the type is not the one that it looks for.
     __index__ = __reduce_ex__ = _need_float
-    __class__ = property(_need_float)
+    __class__ = property(_class)
 
 
 def _of_number(name: str) -> Callable[..., Any]:
@@ -421,20 +441,30 @@ def outside_message(what: str, subject: str = "This") -> str:
 
 def refuse_outside(world: World, what: str) -> NoReturn:
     """Refuses code that `what`, which is a value of `_OUTSIDE`."""
+    if _here.is_unobserved:
+        raise _logging.Discarded
     world.refuse(outside_message(what))
 
 
+def _seconds(world: World, start: int) -> Any:
+    return float(start) if _here.is_unobserved else world.seconds(start)
+
+
+def _process_id(world: World) -> int:
+    return 0 if _here.is_unobserved else world.process_id()
+
+
 def _wall_number(world: World) -> float:
-    return float(world.seconds(WALL_START))
+    return float(_seconds(world, WALL_START))
 
 
 def _clock(start: int) -> Callable[[World], Any]:
-    return lambda world: world.seconds(start)
+    return lambda world: _seconds(world, start)
 
 
 def _clock_ns(start: int) -> Callable[[World], Any]:
     def read(world: World) -> Any:
-        return start * 10**9 + round(float(world.seconds(0)) * 10**6) * 1000
+        return start * 10**9 + round(float(_seconds(world, 0)) * 10**6) * 1000
 
     return read
 
@@ -536,7 +566,7 @@ def _stand_ins() -> tuple[_StandIn, ...]:
         _StandIn(time.time_ns, _clock_ns(WALL_START)),
         _StandIn(time.sleep, _sleep),
         _StandIn(os.urandom, _bytes),
-        _StandIn(os.getpid, lambda world: world.process_id()),
+        _StandIn(os.getpid, _process_id),
         _StandIn(
             _thread.start_new_thread, lambda world, *_: refuse_outside(world, "starts a thread")
         ),
@@ -645,6 +675,8 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
     yield pool, "submit", _refusing(pool.submit, "starts a thread")
     # Events and queues of threads wait by this method too.
     yield threading.Condition, "wait", _method(threading.Condition.wait, _wait)
+
+    yield from _logging.methods(_unobserved)
 
     warn = vars(warnings)["_warn_unawaited_coroutine"]
 
@@ -770,7 +802,7 @@ _cached_functions: dict[int, _CachedFunction] = {}
 
 
 def install(cached_functions: Sequence[Any] = ()) -> None:
-    """Puts the stand-ins in place, unless they are. It also silences `logging`."""
+    """Puts the stand-ins in place, unless they are. It also discards the output of `logging`."""
     if not _installed:
         _install_functions()
     for real in cached_functions:
@@ -788,10 +820,6 @@ def _restore_cached_function(address: int) -> None:
 def _install_functions() -> None:
     _add_audit_hook()
     undo = contextlib.ExitStack()
-
-    # Each step is repeated many times, so its log would tell the story of no run.
-    undo.callback(logging.disable, logging.root.manager.disable)
-    logging.disable(logging.CRITICAL)
 
     for owner, name, value in list(_methods()):
         if name in vars(owner):

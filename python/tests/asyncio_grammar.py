@@ -2,11 +2,14 @@
 
 The enumeration shares no code with Quorate. It replaces only the selector and the clock of a
 `SelectorEventLoop`. Whenever that loop polls, the selector chooses which replies have come, and
-whether the next timer is due. An *outcome* is the list of notes of a program that has ended.
+which of the next timers are due. An *outcome* is the list of notes of a program that has ended.
 """
 
 import asyncio
+import dataclasses
+import heapq
 import itertools
+import math
 import selectors
 import sys
 import textwrap
@@ -35,10 +38,15 @@ SIMPLE = [
     "await store.echo({n})\nlog.append({same})\nawait asyncio.sleep(0)\nlog.append({n})",
     "await asyncio.sleep(0)\nlog.append({n})",
     "await asyncio.sleep(1)\nlog.append({n})",
+    "await asyncio.sleep(1)\nlog.append({n})\nawait asyncio.sleep(0)\nlog.append({n})",
+    "async for _ in rows({n}):\n    break\nawait asyncio.sleep(0)\nlog.append({n})",
     "queue.put_nowait({n})",
     "log.append(await queue.get())",
     "log.append({n})",
 ]
+
+#: A loop that breaks abandons this generator.
+ROWS = "async def rows(number):\n    try:\n        yield\n    finally:\n        log.append(number)"
 
 
 def draw_program(draw):
@@ -74,7 +82,7 @@ def draw_program(draw):
         return head
 
     body = block(2, 0)
-    lines = ["lock, queue = asyncio.Lock(), asyncio.Queue()", *functions, body]
+    lines = ["lock, queue = asyncio.Lock(), asyncio.Queue()", ROWS, *functions, body]
     return "async def main(store, log):\n" + textwrap.indent("\n".join(lines), " " * 4) + "\n"
 
 
@@ -83,33 +91,45 @@ class Deadlock(Exception):
 
 
 class Network(selectors.SelectSelector):
-    """The selector of one run. It also is the store, whose replies it delivers."""
+    """The selector of one run. It also is the store, whose replies it delivers.
 
-    def __init__(self, choose):
+    The loop holds each timer back until this selector says that it is due. So timers of one
+    deadline fire in any order, in one turn or in several, as they may with a real clock.
+    """
+
+    def __init__(self, choose, splits_deadlines):
         super().__init__()
         self.choose = choose
-        self.now = 0.0
+        self.splits_deadlines = splits_deadlines
         self.loop = None
         self.replies = []
-        #: The timers that were set before the loop was last idle. Others have had no time.
-        self.old_timers = []
+        #: The time of the program. It passes while the loop is idle, and before a timer fires.
+        self.now = 0.0
+        #: Each timer that has not fired, with its deadline.
+        self.timers = []
+        #: The number of those that were set before the loop was last idle. Others have had no time.
+        self.old_count = 0
 
     async def echo(self, number):
         self.replies.append(future := self.loop.create_future())
         return await future
 
+    def next_timers(self):
+        """Returns the timers that can fire, which are those with the earliest deadline."""
+        running = [timer for timer in self.timers[: self.old_count] if not timer.handle.cancelled()]
+        earliest = min((timer.deadline for timer in running), default=None)
+        return [timer for timer in running if timer.deadline == earliest]
+
     def select(self, timeout=None):
-        timers = sorted(timer for timer in self.loop._scheduled if not timer.cancelled())
         is_idle = not self.loop._ready
         if is_idle:
-            self.old_timers = list(map(id, timers))
-            self.kept = timers
-        timers = [timer for timer in timers if id(timer) in self.old_timers]
+            self.old_count = len(self.timers)
+            self.now += 1e-3
 
-        has_fired = False
         while True:
             self.replies = [future for future in self.replies if not future.done()]
-            events = [*self.replies, *timers[:1]]
+            timers = self.next_timers()
+            events = [*self.replies, *(timers if self.splits_deadlines else timers[:1])]
             if is_idle and not events:
                 raise Deadlock
             event = self.choose(events if is_idle else [None, *events])
@@ -119,49 +139,59 @@ class Network(selectors.SelectSelector):
 
             if event in self.replies:
                 self.replies.remove(event)
-                self.deliver(event, has_fired)
+                self.loop.make_due(self.loop.call_later(0, resolve, event))
+                self.timers.pop()
             else:
-                # Timers of one cascade have one deadline here, as they nearly do in reality.
-                self.now = event.when()
-                while timers and timers[0].when() <= self.now + 1e-5:
-                    self.now = timers.pop(0).when()
-                has_fired = True
+                for timer in [event] if self.splits_deadlines else timers:
+                    self.fire(timer)
 
-    def deliver(self, future, is_after_timer):
-        """Lets a reply come. The loop polls before its timers, so a later reply needs a timer."""
+    def fire(self, timer):
+        self.now = max(self.now, timer.deadline) + 1e-6
+        self.timers.remove(timer)
+        self.old_count -= 1
+        self.loop.make_due(timer.handle)
 
-        def resolve():
-            if not future.done():
-                future.set_result(None)
 
-        if is_after_timer:
-            self.now += 1e-8
-            self.loop.call_at(self.now, resolve)
-        else:
-            self.loop.call_soon(resolve)
+def resolve(future):
+    if not future.done():
+        future.set_result(None)
+
+
+@dataclasses.dataclass(eq=False)
+class Timer:
+    handle: asyncio.TimerHandle
+    deadline: float
 
 
 class Loop(asyncio.SelectorEventLoop):
-    """The standard loop with a virtual clock, which moves a little with each reading."""
+    """The standard loop with a virtual clock, on which a timer is due once its network says so."""
 
     def __init__(self, network):
         self.network = network
+        #: Times in the past, in their order.
+        self.past = itertools.count(-(10**9))
         super().__init__(network)
         network.loop = self
 
     def time(self):
-        self.network.now += 1e-8
         return self.network.now
 
-    def _run_once(self):
-        # Time passes while the loop is idle, so timers of two cascades have two deadlines.
-        if not self._ready:
-            self.network.now += 1e-3
-        super()._run_once()
+    def call_at(self, when, *arguments, **options):
+        handle = super().call_at(math.inf, *arguments, **options)
+        self.network.timers.append(Timer(handle, when))
+        return handle
+
+    def make_due(self, handle):
+        """Lets a timer fire in this turn, after those that are due already."""
+        handle._when = next(self.past)
+        heapq.heapify(self._scheduled)
 
 
-def outcomes(source, runs_max):
-    """Returns the set of outcomes of a program, or `None` if it has more than `runs_max` runs."""
+def outcomes(source, runs_max, splits_deadlines=True):
+    """Returns the set of outcomes of a program, or `None` if it has more than `runs_max` runs.
+
+    Unless it `splits_deadlines`, all timers of one deadline fire in one turn, and in their order.
+    """
     namespace = {"asyncio": asyncio}
     exec(source, namespace)
     found = set()
@@ -169,13 +199,13 @@ def outcomes(source, runs_max):
     for _ in range(runs_max):
         if not pending:
             return found
-        outcome = run(namespace["main"], pending.pop(), pending)
+        outcome = run(namespace["main"], pending.pop(), pending, splits_deadlines)
         if outcome is not None:
             found.add(outcome)
     return None
 
 
-def run(main, prefix, pending):
+def run(main, prefix, pending, splits_deadlines):
     """Makes the run whose choices begin with `prefix`, and adds its other branches to `pending`."""
     taken = []
     results = []
@@ -195,7 +225,7 @@ def run(main, prefix, pending):
         await main(network, log)
         results.append(tuple(log))
 
-    network = Network(choose)
+    network = Network(choose, splits_deadlines)
     loop = Loop(network)
     try:
         loop.run_until_complete(whole())

@@ -134,12 +134,12 @@ DEFEATING = {
     "equal deadlines": (
         """
         log = []
-        for number in range(7):
+        for number in range(3):
             asyncio.get_running_loop().call_later(1, log.append, number)
-        await asyncio.sleep(1)
+        await asyncio.sleep(2)
         return log
         """,
-        [[0, 1, 2, 3, 4, 5, 6]],
+        [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]],
     ),
     "a lease of a day": (
         """

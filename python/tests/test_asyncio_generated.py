@@ -45,6 +45,19 @@ def programs(first_seed, runs_max):
             yield seed, source, sorted(found)
 
 
+def assert_outcomes(program, sought, found, stem):
+    """Asserts that a check finds each outcome that is `sought`, and none that was not `found`."""
+    cases = [((outcome,), "True") for outcome in sought]
+    cases.append(((), f"self.outcome in {(None, *found)}"))
+
+    for index, (forbidden, condition) in enumerate(cases):
+        file = stem.with_name(f"{stem.name}_{index}.py")
+        file.write_text(CLIENT.format(program=program, forbidden=forbidden, condition=condition))
+        verdict = q.check(load(str(file), "Client"), max_timeouts=20)
+        assert verdict.violated == ["outcome"] * len(forbidden), (file, found, verdict)
+        assert forbidden or verdict.proved, (file, verdict)
+
+
 @pytest.mark.parametrize("part", range(4))
 def test_a_replay_has_the_outcomes_of_the_standard_loop(part, tmp_path):
     first_seed = 100_000 * part + 1000 * seeds(short=1, full=1).start
@@ -52,17 +65,24 @@ def test_a_replay_has_the_outcomes_of_the_standard_loop(part, tmp_path):
 
     for seed, program, found in itertools.islice(drawn, sized(short=2, full=25)):
         sought = random.Random(seed).sample(found, min(SOUGHT, len(found)))
-        cases = [((outcome,), "True") for outcome in sought]
-        cases.append(((), f"self.outcome in {(None, *found)}"))
+        assert_outcomes(program, sought, found, tmp_path / f"program_{seed}")
 
-        for index, (forbidden, condition) in enumerate(cases):
-            file = tmp_path / f"program_{seed}_{index}.py"
-            file.write_text(
-                CLIENT.format(program=program, forbidden=forbidden, condition=condition)
-            )
-            verdict = q.check(load(str(file), "Client"), max_timeouts=20)
-            assert verdict.violated == ["outcome"] * len(forbidden), (file, found, verdict)
-            assert forbidden or verdict.proved, (file, verdict)
+
+@pytest.mark.parametrize("part", range(2))
+def test_a_replay_has_the_outcomes_that_need_equal_deadlines_to_come_apart(part, tmp_path):
+    first_seed = 500_000 + 100_000 * part + 1000 * seeds(short=1, full=1).start
+    runs_max = sized(short=60, full=600)
+
+    checked = 0
+    for seed, program, found in programs(first_seed, runs_max):
+        together = asyncio_grammar.outcomes(program, runs_max, splits_deadlines=False)
+        apart = sorted(set(found) - together)
+        if apart:
+            sought = random.Random(seed).sample(apart, min(SOUGHT, len(apart)))
+            assert_outcomes(program, sought, found, tmp_path / f"program_{seed}")
+            checked += 1
+        if checked == sized(short=2, full=20):
+            break
 
 
 @pytest.mark.parametrize("part", range(2))
