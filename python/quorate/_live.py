@@ -495,8 +495,8 @@ class Live:
     def _refuse_service(self, fault: str | None) -> None:
         """Refuses the design if there is a fault, and names the line that makes this service."""
         if fault is not None:
-            factory = self._role.factory
-            maker = factory.__init__ if isinstance(factory, type) else factory
+            factory: Any = self._role.factory
+            maker = factory.__init__ if inspect.isclass(factory) else factory
             self.step.refuse(fault, head(maker or self._role.cls.start))
 
     def _start_task(self, name: str, result: Any, is_action: bool = False) -> bool:

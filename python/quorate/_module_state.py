@@ -323,6 +323,9 @@ def _is_standard(module: Any) -> bool:
 
 def _is_ignored(module: Any) -> bool:
     """Returns true for the name of a module whose objects belong to the check or to the test."""
+    # The classes of `redis.py` extend those of packages, and their objects belong to processes.
+    if module == f"{__package__}.redis":
+        return False
     return str(module).partition(".")[0] in (__package__, *TEST_TOOLS)
 
 

@@ -65,7 +65,7 @@ class Repetition:
         self._run = run
 
     def with_numbers(self, events: Sequence[Event]) -> Live | None:
-        """Returns a process that has had these events with floats, or `None` if they differ then."""
+        """Returns a process that has had these events with floats, or `None` if they differ."""
         original, expected = self._repeat(events, None)
         numbers = original.world.numbers()
         original.close()

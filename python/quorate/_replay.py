@@ -526,7 +526,7 @@ class Replayer:
     def _history_after(
         self, call: Call, earlier: History | None, live: Live, draws: list[Any]
     ) -> History:
-        """Returns the history, without a name, of a process whose code has just made these draws."""
+        """Returns the history, without a name, of a process that has just made these draws."""
         results = tuple(result for _, _, result in draws)
         # To go on only makes the latest event longer. So the state is then the same as if the
         # cascade had never stopped.

@@ -1,0 +1,145 @@
+"""A client of redis-py keeps its options, its pipelines and its retries in a check."""
+
+import asyncio
+
+import fakeredis
+import pytest
+import redis.asyncio
+from redis.asyncio.retry import Retry
+from redis.backoff import NoBackoff
+
+import quorate as q
+from quorate.redis import Server, connect
+
+
+def patient(server, **options):
+    """Returns a client that has no timeouts."""
+    return connect(redis.asyncio.Redis(socket_timeout=None, **options), server)
+
+
+class Client(q.Protocol, n=1, f=0):
+    server, links = q.role(Server), "reliable"
+
+    def is_final(self):
+        return not self.suspended()
+
+
+def test_a_client_decodes_its_replies():
+    # With `execute_command` replaced, `get` returned bytes, so the faulty release never ran.
+    class Worker(Client, n=2, f=0):
+        has_freed_another = False
+
+        async def on_input(self):
+            client = patient(self.server, decode_responses=True)
+            me = f"worker{int(self.me)}"
+            if await client.set("lock", me, nx=True, ex=5) and await client.get("lock") == me:
+                self.has_freed_another = await client.getdel("lock") not in (me, None)
+
+        def invariant_frees_only_its_own(self):
+            assert not self.has_freed_another
+
+    assert q.check(Worker, require="frees-only-its-own").violated == ["frees-only-its-own"]
+
+
+class Pusher(Client):
+    links, retries = "tcp", q.parameter(-1)
+
+    async def on_input(self):
+        options = {"retry": Retry(NoBackoff(), self.retries)} if self.retries >= 0 else {}
+        client = connect(redis.asyncio.Redis(**options), self.server)
+        try:
+            await client.rpush("jobs", "job")
+        except redis.TimeoutError:
+            pass
+
+    @staticmethod
+    def invariant_pushed_once(server):
+        assert server.llen("jobs") <= 1
+
+
+def test_the_retry_of_a_client_with_default_options_pushes_twice():
+    assert q.check(Pusher, require="pushed-once").violated == ["pushed-once"]
+
+
+@pytest.mark.parametrize("links", ["tcp", "lossy"])
+def test_without_retries_a_connection_pushes_once(links):
+    assert q.check(Pusher, require="pushed-once", links=links, set={"retries": 0}).proved
+
+
+class Adder(Client, n=2, f=0):
+    has_added, watches = False, q.parameter(True)
+
+    async def on_input(self):
+        async def add_one(pipeline):
+            count = int(await pipeline.get("count") or 0)
+            pipeline.multi()
+            pipeline.set("count", count + 1)
+
+        await patient(self.server).transaction(add_one, "count" if self.watches else "other")
+        self.has_added = True
+
+    @staticmethod
+    def invariant_no_lost_update(processes, server):
+        assert sum(process.has_added for process in processes) <= int(server.get("count") or 0)
+
+
+def test_watch_belongs_to_one_connection():
+    assert q.check(Adder).proved
+    assert q.check(Adder, set={"watches": False}).violated == ["no-lost-update"]
+
+
+@pytest.mark.parametrize("protocol", [2, 3])
+def test_replies_and_errors_are_those_of_redis_py(protocol):
+    class Reader(Client):
+        async def on_input(self):
+            client = patient(self.server, db=1, protocol=protocol)
+            pipeline = client.pipeline().incr("a").hset("h", "k", "v").zadd("z", {"m": 1.5})
+            pipeline.hgetall("h").zscore("z", "m").get("none").lrange("none", 0, -1).hincrby("h", "k")
+            *replies, error = await pipeline.execute(raise_on_error=False)
+            assert replies == [1, 1, 1, {b"k": b"v"}, 1.5, None, []]
+            assert type(error) is redis.ResponseError
+
+            # The client loads a script once the server has said that it does not know it.
+            assert await client.register_script("return redis.call('get', 'a')")() == b"1"
+            assert await patient(self.server).get("a") is None
+
+    assert q.check(Reader).proved
+
+
+def test_another_client_can_come_between_the_commands_of_a_pipeline_without_a_transaction():
+    class Counter(Client, n=2, f=0):
+        is_atomic, has_gap = q.parameter(False), False
+
+        async def on_input(self):
+            pipeline = patient(self.server).pipeline(transaction=self.is_atomic)
+            first, second = await pipeline.incr("a").incr("a").execute()
+            self.has_gap = second != first + 1
+
+        def invariant_no_gap(self):
+            assert not self.has_gap
+
+    assert q.check(Counter).violated == ["no-gap"]
+    assert q.check(Counter, set={"is_atomic": True}).proved
+
+
+MISTAKES = {
+    "only answers requests": lambda self: patient(self.server).pubsub().subscribe("news"),
+    "lpop for blpop": lambda self: patient(self.server).blpop("jobs"),
+    "not a redis.client.Redis": lambda self: connect(redis.Redis(), self.server).get("a"),
+    "needs a role of quorate.redis.Server": lambda self: patient(self.bare).get("a"),
+}
+
+
+@pytest.mark.parametrize("words", MISTAKES)
+def test_what_cannot_be_served_is_refused(words):
+    call = MISTAKES[words]
+
+    class Mistaken(Client):
+        bare = q.role(fakeredis.FakeRedis)
+
+        async def on_input(self):
+            await asyncio.sleep(0)
+            await call(self)
+
+    with pytest.raises(q.ProtocolError, match=words):
+        q.check(Mistaken)
