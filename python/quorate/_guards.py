@@ -29,8 +29,12 @@ class _Guard(_virtual.World):
     def _need_replay(self, *_: Any) -> NoReturn:
         self._step.refuse("This uses the clock or chance.", running_place(), NeedsReplay)
 
-    seconds = choose = unique_bytes = process_id = _need_replay  # type: ignore[assignment]
+    seconds = choose = unique_bytes = _need_replay  # type: ignore[assignment]
     seeded = caches = _need_replay
+
+    def process_id(self) -> int:
+        # Each record of a log has it, which is no reason for a replay.
+        return 0 if _virtual.is_unobserved() else self._need_replay()
 
     def note_database(self, connection: Any) -> None:
         self._step.refuse("This opens a database.", running_place(), NeedsReplay)

@@ -153,7 +153,7 @@ class World:
 
 class _Thread(threading.local):
     world: World | None = None
-    #: Whether the running code makes or sends a record of the log, which nobody will read.
+    #: Whether the running code only writes a log or statistics, which nobody will read.
     is_unobserved = False
 
 
@@ -188,14 +188,19 @@ def entered(world: World) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def _unobserved() -> Iterator[None]:
-    """Gives a block one fixed time, because only a log that is discarded shows what it reads."""
+def unobserved() -> Iterator[None]:
+    """Gives one fixed time, and one value for each id, to a block that needs them only for a log."""
     outer = _here.is_unobserved
     _here.is_unobserved = True
     try:
         yield
     finally:
         _here.is_unobserved = outer
+
+
+def is_unobserved() -> bool:
+    """Returns true within a block of `unobserved`."""
+    return _here.is_unobserved
 
 
 def _world() -> World | None:
@@ -450,10 +455,6 @@ def _seconds(world: World, start: int) -> Any:
     return float(start) if _here.is_unobserved else world.seconds(start)
 
 
-def _process_id(world: World) -> int:
-    return 0 if _here.is_unobserved else world.process_id()
-
-
 def _wall_number(world: World) -> float:
     return float(_seconds(world, WALL_START))
 
@@ -502,7 +503,7 @@ def _bits(world: World, count: int) -> int:
 
 
 def _bytes(world: World, count: int) -> bytes:
-    if 256**count >= VALUES_OF_ID:
+    if 256**count >= VALUES_OF_ID or _here.is_unobserved:
         return world.unique_bytes(count)
     return _below(world, 256**count).to_bytes(count, "big")
 
@@ -566,7 +567,7 @@ def _stand_ins() -> tuple[_StandIn, ...]:
         _StandIn(time.time_ns, _clock_ns(WALL_START)),
         _StandIn(time.sleep, _sleep),
         _StandIn(os.urandom, _bytes),
-        _StandIn(os.getpid, _process_id),
+        _StandIn(os.getpid, lambda world: world.process_id()),
         _StandIn(
             _thread.start_new_thread, lambda world, *_: refuse_outside(world, "starts a thread")
         ),
@@ -676,7 +677,7 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
     # Events and queues of threads wait by this method too.
     yield threading.Condition, "wait", _method(threading.Condition.wait, _wait)
 
-    yield from _logging.methods(_unobserved)
+    yield from _logging.methods(unobserved)
 
     warn = vars(warnings)["_warn_unawaited_coroutine"]
 

@@ -18,6 +18,7 @@ import redis.asyncio
 
 from ._awaitables import running
 from ._places import running_place
+from ._virtual import unobserved
 
 __all__ = ["Server", "connect"]
 
@@ -45,9 +46,14 @@ class Server(fakeredis.FakeRedis):
     """
 
     def __init__(self) -> None:
-        self._data = fakeredis.FakeServer()
         self._sessions: dict[str, _Session] = {}
-        super().__init__(server=self._data)
+
+        # fakeredis notes when a server and each connection have begun. Only its statistics show
+        # that, so a search need not try values. The first command opens the predicates' connection.
+        with unobserved():
+            self._data = fakeredis.FakeServer()
+            super().__init__(server=self._data)
+            self.ping()
 
     def run(self, session: tuple[str, int, int], number: int, *commands: _Command) -> bytes | None:
         """Runs the commands of a request, and returns their replies. Only `connect` needs it.
@@ -59,9 +65,11 @@ class Server(fakeredis.FakeRedis):
         if name not in self._sessions:
             if number > 1:
                 return None
-            connection = fakeredis.FakeRedisConnection(
-                server=self._data, db=db, protocol=protocol, socket_timeout=None
-            )
+            with unobserved():
+                connection = fakeredis.FakeRedisConnection(
+                    server=self._data, db=db, protocol=protocol, socket_timeout=None
+                )
+                connection.connect()
             self._sessions[name] = _Session(connection)
 
         # The links of a model may repeat a request, but TCP never gives it to the server twice.

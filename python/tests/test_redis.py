@@ -94,7 +94,9 @@ def test_replies_and_errors_are_those_of_redis_py(protocol):
         async def on_input(self):
             client = patient(self.server, db=1, protocol=protocol)
             pipeline = client.pipeline().incr("a").hset("h", "k", "v").zadd("z", {"m": 1.5})
-            pipeline.hgetall("h").zscore("z", "m").get("none").lrange("none", 0, -1).hincrby("h", "k")
+            pipeline.hgetall("h").zscore("z", "m").get("none").lrange("none", 0, -1).hincrby(
+                "h", "k"
+            )
             *replies, error = await pipeline.execute(raise_on_error=False)
             assert replies == [1, 1, 1, {b"k": b"v"}, 1.5, None, []]
             assert type(error) is redis.ResponseError
