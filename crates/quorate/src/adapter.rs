@@ -79,6 +79,10 @@ const GRACE: Duration = Duration::from_secs(5);
 /// The runs of a sweep, unless another number or a budget is given. Nearly all their steps are new.
 const SWEEP_RUNS: u64 = 200;
 
+/// The runs of a check with clocks that must outlast a hold. If the library's timers are so fast
+/// that the work allows only fewer, they would miss even a plainly wrong lease.
+const OUTLASTING_RUNS_MIN: u64 = 20;
+
 /// The calls at each node in a search of every run, and in simulated runs, unless others are given.
 const FEW_CALLS: &str = "3";
 
@@ -360,7 +364,8 @@ impl Adapter {
             statistics.add(&evidence.statistics);
         }
 
-        let mut notes = notes(asked, &coverage, is_clean.then_some(audited_steps));
+        let judges_progress = NetworkRunner::new(asked)?.judges_progress();
+        let mut notes = notes(asked, &coverage, judges_progress, is_clean.then_some(audited_steps));
         // A step may also panic beyond the bounds, in a traitor, or while a run is being minimised.
         let reports_panic = violated(&ledger).any(|required| is_no_panic(required.name));
         if !reports_panic && let Some((steps, first)) = coverage.panics.clone() {
@@ -372,7 +377,7 @@ impl Adapter {
             for (_, counterexample) in evidence.counterexamples() {
                 self.confirm(session, &counterexample.run)?;
             }
-            withdraw_unsupported(&coverage, &statistics, evidence);
+            withdraw_unsupported(session, &coverage, &statistics, evidence);
         }
 
         // The notes go with the first evidence of a violation, or else with the last evidence.
@@ -497,8 +502,8 @@ fn catalogue(
     (Catalogue::from_iter([entry]), name)
 }
 
-/// Validates a question about a library, and returns its experiment. Only a guided search of an
-/// asynchronous network has calls without a limit, and judges liveness that is not named.
+/// Validates a question about a library, and returns its experiment. Only a check that
+/// can end the faults of its runs has calls without a limit, and judges liveness that is not named.
 fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experiment> {
     // For a library, partial synchrony means that clocks keep step while messages may be late.
     if question.model.timing == Some(Timing::Partial) {
@@ -513,17 +518,14 @@ fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experime
     // The question is resolved twice, because its defaults depend on the kind of search.
     let named = Judged { panics: true, ..Judged::among(&question.subject.require) };
     let asked = resolve(&question, named)?;
-    let is_guided = is_guided(&asked);
-    check_model(&asked, session, is_guided)?;
+    check_model(&asked, session)?;
 
-    if is_guided && question.subject.require.is_empty() {
+    if can_judge_liveness(&asked) && question.subject.require.is_empty() {
         return resolve(&question, usual_liveness(session, &asked));
     }
 
     let scripts_calls = question.script.iter().any(|event| matches!(event, Event::Input { .. }));
-    // With clocks, each random run of a check draws its own number of calls.
-    let draws_calls = is_guided || (asked.task.is_check() && asked.clocks().is_some());
-    if session.has_calls() && !draws_calls && !scripts_calls {
+    if session.has_calls() && !can_judge_liveness(&asked) && !scripts_calls {
         // `each` is the number of calls at each node.
         question.subject.set.entry("each".into()).or_insert_with(|| FEW_CALLS.into());
     }
@@ -539,10 +541,16 @@ fn is_guided(asked: &Experiment) -> bool {
         && asked.clocks().is_none()
 }
 
+/// Returns true if the library gets a search that draws its own calls, and can end the faults of a
+/// run: the guided search, or that with clocks.
+fn can_judge_liveness(asked: &Experiment) -> bool {
+    is_guided(asked) || (asked.task.is_check() && asked.clocks().is_some())
+}
+
 /// Returns what a check must judge, if its search has shown that this is more than the first boot
 /// suggested. For example, a failure detector may state its view only from its first timeout on.
 fn late_liveness(session: &Session, asked: &Experiment) -> Result<Option<Judged>> {
-    if !is_guided(asked) || !asked.question.subject.require.is_empty() {
+    if !can_judge_liveness(asked) || !asked.question.subject.require.is_empty() {
         return Ok(None);
     }
 
@@ -568,7 +576,8 @@ fn usual_liveness(session: &Session, asked: &Experiment) -> Judged {
 /// A saved run of a stuck group also fixes the times after its faults, which suit no repaired
 /// library. Without this step, such a run would go on failing after the repair.
 fn recover_afresh(asked: &Experiment, mut ledger: Ledger) -> Result<Ledger> {
-    if asked.task != Task::Run || asked.faults == Faults::Byzantine {
+    // A run with clocks already lasts as long as the bound, and its timers follow the library.
+    if asked.task != Task::Run || asked.faults == Faults::Byzantine || asked.clocks().is_some() {
         return Ok(ledger);
     }
 
@@ -636,7 +645,7 @@ fn check_keys(question: &Question) -> Result<()> {
 }
 
 /// Refuses the requirements, faults and timing that cannot be checked for this library.
-fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result<()> {
+fn check_model(asked: &Experiment, session: &Session) -> Result<()> {
     let Question { subject, script, model, .. } = &asked.question;
     // The script of a run that a search has found always has its end.
     let is_saved_run =
@@ -656,16 +665,12 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
             the line `clock yes` to the adapter's first reply");
     }
     let named = Judged::among(&subject.require);
-    if named.has_liveness() && asked.clocks().is_some() {
-        refuse!("require" => "the liveness of a library is not judged with clocks: leave out \
-            `timing` and `clocks`, and the adapter's line `clock yes`");
-    }
-    if named.has_liveness() && !is_guided && !is_saved_run {
+    if named.has_liveness() && !can_judge_liveness(asked) && !is_saved_run {
         refuse!("require" =>
             "only a plain check judges the liveness of a library: use `method = check`, and \
             leave out `timing` and all bounds, such as `max-timeouts`");
     }
-    if named.progress && !session.has_calls() {
+    if named.progress && !session.has_calls() && !session.reads_clock() {
         refuse!("require" => "progress means that client commands complete, but the adapter \
             declares none: list its calls in its first reply");
     }
@@ -685,7 +690,7 @@ fn check_model(asked: &Experiment, session: &Session, is_guided: bool) -> Result
             itself chooses the Byzantine nodes and their lies: take `faults = crash`, none or \
             byzantine, and name no traitor");
     }
-    if has_twins && !is_guided && !is_saved_run {
+    if has_twins && !is_guided(asked) && !is_saved_run {
         refuse!("faults" =>
             "a library is tested with Byzantine nodes only by a plain check: use `method = \
             check`, and leave out `timing` and all bounds, such as `max-timeouts`");
@@ -752,7 +757,7 @@ fn check_schedules(asked: &Experiment, session: &Session) -> Result<()> {
 
 /// Returns the notes that say what a verdict rests on. A verdict without a violation rests on an
 /// audit, whose number of steps is `audited`. For a violation, `audited` is `None`.
-fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<Note> {
+fn notes(asked: &Experiment, coverage: &Coverage, judges_progress: bool, audited: Option<u64>) -> Vec<Note> {
     let mut notes = Vec::new();
     if audited.is_none() && has_worse_links(asked) {
         notes.push(Note::WorseLinks);
@@ -767,12 +772,15 @@ fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<N
 
     if let Some(steps) = audited {
         notes.push(Note::Audited { steps, has_states: coverage.has_states });
+        if coverage.saves_and_sends && asked.model().is_some_and(|model| model.restarts) {
+            notes.push(Note::SavesBeforeSending);
+        }
         if asked.is_bounded() && !coverage.has_states {
             notes.push(Note::UnnamedStates);
         }
 
         let promises = &asked.descriptor.promises;
-        notes.extend(unexercised(coverage, promises.contains(&Facts::PROGRESS)));
+        notes.extend(unexercised(coverage, judges_progress));
         let judges_views = promises.contains(&Facts::CONVERGES);
         if judges_views && coverage.changing_facts > 0 && !coverage.has_views {
             notes.push(Note::NoViews);
@@ -849,6 +857,9 @@ fn notes_on_time(
         if is_only_stuck && !session.has_exact_durations() {
             notes.push(Note::RestartedTimers);
         }
+        if is_only_stuck && asked.task.is_check() {
+            notes.push(Note::RecoveryBound(config.recovery_seconds()));
+        }
         // A library that counts on its durations may be right if only the messages are late.
         let ignores_time = is_guided(asked) && asked.faults != Faults::Byzantine;
         if ignores_time && session.has_exact_durations() && violated(ledger).any(is_wrong_answer) {
@@ -857,19 +868,25 @@ fn notes_on_time(
         return Ok(notes);
     }
 
-    let judges_liveness = config.judged.has_liveness();
+    let judges_liveness = runner.judges_progress() || config.judged.converges;
     if judges_liveness && asked.task.is_check() {
         notes.push(Note::Recovered {
             runs: statistics.recoveries,
             unfinished: statistics.unfinished_recoveries,
-            knows_members: config.knows_majorities(asked.group.n),
+            knows_members: config.knows_majorities(asked.group.n) || session.holds_keys(),
+            seconds: config.recovery_seconds(),
         });
     }
 
     // A user who names no requirement may expect that all are judged.
     let expects_all = asked.question.subject.require.is_empty() && asked.task != Task::Run;
-    if !judges_liveness && expects_all && usual_liveness(session, asked).has_liveness() {
+    let is_lock = session.holds_keys();
+    let has_log = session.has_calls() && config.names_members(asked.group.n);
+    let has_liveness = is_lock || has_log || usual_liveness(session, asked).converges;
+    if expects_all && has_liveness && !can_judge_liveness(asked) {
         notes.push(Note::LivenessLeftOut);
+    } else if expects_all && is_lock && !runner.judges_progress() {
+        notes.push(Note::LockMayWedge);
     }
 
     if asked.timing() == Timing::Synchronous && asked.task.is_check() && asked.clocks().is_none() {
@@ -880,7 +897,7 @@ fn notes_on_time(
 
 /// Weakens each finding that the adapter's lines cannot support. The engines see only that no
 /// requirement has failed, which is also so if the adapter has never stated anything to compare.
-fn withdraw_unsupported(coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidence) {
+fn withdraw_unsupported(session: &Session, coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidence) {
     let is_single_run = evidence.experiment.task == Task::Run;
     let [recoveries_all_up, recoveries_some_down] = statistics.recoveries;
     let recoveries = recoveries_all_up + recoveries_some_down;
@@ -900,6 +917,13 @@ fn withdraw_unsupported(coverage: &Coverage, statistics: &Statistics, evidence: 
     let has_facts_to_compare = coverage.changing_facts > 1;
     let (_, has_read_ended) = coverage.reads;
 
+    // A wrong lease shows only when it ends. A sweep does not count the runs that last so long.
+    let has_outlasted_holds = match evidence.experiment.task {
+        Task::Run => true,
+        Task::Sweep => session.has_ended_hold(),
+        _ => statistics.outlasting_runs >= evidence.experiment.share_of(OUTLASTING_RUNS_MIN).max(1),
+    };
+
     for (required, finding) in &mut evidence.findings {
         // These findings do not claim that the requirement holds.
         if matches!(finding, Finding::Violated(_) | Finding::Open(_)) {
@@ -916,7 +940,14 @@ fn withdraw_unsupported(coverage: &Coverage, statistics: &Statistics, evidence: 
             _ => true,
         };
 
-        if is_liveness_open && required.class.is_liveness() {
+        let is_of_holds = required.name == Facts::MUTUAL_EXCLUSION && coverage.holders > 0;
+        if is_of_holds && !has_outlasted_holds {
+            *finding = Finding::Open(OpenReason::HoldsNotOutlasted);
+        } else if is_of_holds && !is_tested && !is_single_run {
+            *finding = Finding::Open(OpenReason::SingleHolder);
+        } else if statistics.cut_off_recoveries > 0 && required.class.is_liveness() {
+            *finding = Finding::Open(OpenReason::StuckWhenCutOff);
+        } else if is_liveness_open && required.class.is_liveness() {
             *finding = Finding::Open(OpenReason::Unrecovered);
         } else if is_convergence && lacks_recoveries && has_facts_to_compare {
             // The nodes have stated facts, and no run has shown whether those converge.

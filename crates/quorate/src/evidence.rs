@@ -266,11 +266,31 @@ pub(crate) enum OpenReason {
         "no run in which a node crashes for good was checked: search longer, as with --budget 60s"
     )]
     NoLastingCrash,
+    #[display(
+        "the cluster was still stuck when a run had too many events to go on, so it may only be \
+        slow: slow its fastest timers down, or give it less time, as with --set recovery=10"
+    )]
+    StuckWhenCutOff,
+    #[display(
+        "too few runs lasted until a hold was over: slow the library's fastest timers down, \
+        shorten its lease, or search longer, as with --budget 10m"
+    )]
+    HoldsNotOutlasted,
+    #[display("only one node has ever held a key")]
+    SingleHolder,
     #[display("this method of proof cannot check it")]
     BeyondMethod,
     #[display("no proof was found")]
     #[cfg_attr(not(feature = "all-sizes"), allow(dead_code))]
     Unproved,
+}
+
+impl OpenReason {
+    /// Returns true if the requirement applies, and the runs have given it no real test. Then no
+    /// other requirement can make the verdict a clean one.
+    pub(crate) fn is_untested(self) -> bool {
+        matches!(self, Self::HoldsNotOutlasted | Self::SingleHolder)
+    }
 }
 
 /// A run that violates a requirement. The simulator has made or repeated it.
@@ -471,6 +491,12 @@ impl Evidence {
     /// Returns true if some run violates a requirement.
     pub(crate) fn is_violated(&self) -> bool {
         self.counterexamples().next().is_some()
+    }
+
+    /// Returns true if a requirement applies, and has had no real test.
+    pub(crate) fn lacks_test(&self) -> bool {
+        let mut findings = self.findings.iter().map(|(_, finding)| finding);
+        findings.any(|finding| matches!(finding, Finding::Open(reason) if reason.is_untested()))
     }
 
     pub(crate) fn finding(&self, name: &str) -> Option<&Finding> {

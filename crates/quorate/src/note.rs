@@ -27,7 +27,7 @@ use std::path::PathBuf;
 
 use derive_more::Display;
 use quorate_adapter::Coverage;
-use quorate_fuzzer::{PREFIX_EVENTS, RECOVERY_DURATIONS, RECOVERY_TIMEOUTS};
+use quorate_fuzzer::{PREFIX_EVENTS, RECOVERY_DURATIONS};
 use quorate_kernel::{Assumption, Faults, Group, Timing};
 use quorate_threshold::theorem::Sizes;
 use quorate_trace::Trace;
@@ -55,8 +55,10 @@ pub enum Note {
     Coverage(Coverage),
     #[display("Never seen in any run: {}.", _0.join("; "))]
     Unexercised(Vec<String>),
-    #[display("{}", recoveries(*runs, *unfinished, *knows_members))]
-    Recovered { runs: [u64; 2], unfinished: u64, knows_members: bool },
+    #[display("{}", recoveries(*runs, *unfinished, *knows_members, *seconds))]
+    Recovered { runs: [u64; 2], unfinished: u64, knows_members: bool, seconds: u64 },
+    #[display("{}", time_to_recover(*_0))]
+    RecoveryBound(u64),
     #[display("{}", standstill(*timeouts, repeats))]
     Stuck { timeouts: u64, repeats: Vec<String> },
     #[display(
@@ -69,15 +71,25 @@ pub enum Note {
     RunLength(u64),
     #[display("Liveness (progress, converges) was not checked, so the cluster may get stuck.")]
     LivenessLeftOut,
+    #[display(
+        "Progress was not checked, so the lock may stay taken for ever. Its holds name no end, so \
+        it may be meant to."
+    )]
+    LockMayWedge,
     #[display("A Byzantine node is modelled as two copies of a correct one, so it can equivocate \
         but not forge.{}",
         if *are_too_many { " No protocol tolerates a third of Byzantine nodes here." } else { "" })]
     LibraryTwins { are_too_many: bool },
     #[display(
         "Assumed: the adapter (the program that runs your library) is deterministic{} (tested on \
-        {}), and a node writes to its disk before it sends the messages of that step.",
+        {}).",
         if *has_states { " and its `state` omits nothing" } else { "" }, count(*steps, "step"))]
     Audited { steps: u64, has_states: bool },
+    #[display(
+        "Assumed: a node saves to its disk before it sends the messages of the same step, so a \
+        vote that is sent before it is saved is not found."
+    )]
+    SavesBeforeSending,
     #[display(
         "For a proof, each reply of the adapter needs a line `state ...` with the node's whole \
         state, so that the search can recognise a state that it has already visited."
@@ -514,7 +526,14 @@ impl Note {
         Some(match self {
             Self::RunLength(_) => "To look further, use `quorate run` with --until.".into(),
             Self::LivenessLeftOut => {
-                "To check it, give no bounds and no --timing, and use no clocks.".into()
+                "To check it, use `check` without bounds and without --timing synchronous.".into()
+            }
+            Self::LockMayWedge => "If it has a lease, add --require progress.".into(),
+            Self::RecoveryBound(seconds) => {
+                format!("If it needs longer, add --set recovery={}.", 5 * seconds)
+            }
+            Self::SavesBeforeSending => {
+                "To test that, make each write a task (in Go, call host.Await).".into()
             }
             Self::ClocksRunApart => "If they must keep step, add --timing partial.".into(),
             Self::Panics { .. } => "(To see a run, add --require no-panic.)".into(),
@@ -574,13 +593,14 @@ impl Note {
         Weight::Caveat(match self {
             Self::Unexercised(_) | Self::NoViews => "features not exercised",
             Self::RunLength(_) => "runs of limited length",
-            Self::LivenessLeftOut => "liveness not checked",
+            Self::LivenessLeftOut | Self::LockMayWedge => "liveness not checked",
             Self::LibraryTwins { .. } | Self::Twins | Self::UndeclaredLies { .. } => {
                 "only some lies tried"
             }
             Self::ThresholdOverBug(_) => "a threshold that may replace the bug",
             Self::RestartedTimers => "an assumption on timers",
-            Self::Audited { .. } => "assumptions on the adapter",
+            Self::Audited { has_states: true, .. } => "assumptions on the adapter",
+            Self::SavesBeforeSending => "an assumption on the order of writes and messages",
             Self::Panics { .. } => "panics",
             Self::OutsideBound { .. } | Self::WorseFaults { .. } | Self::WorseLinks => {
                 "a model that the protocol is not designed for"
@@ -658,6 +678,9 @@ impl Note {
                 | Self::NothingFails
                 | Self::WorstNotSearched
                 | Self::Audited { .. }
+                | Self::SavesBeforeSending
+                | Self::RecoveryBound(_)
+                | Self::LockMayWedge
                 | Self::Unexercised(_)
                 | Self::NoViews
                 | Self::Stuck { .. }
@@ -696,7 +719,7 @@ pub(crate) fn except_for(names: &[&str]) -> String {
 }
 
 /// Says in how many runs a library made progress again after its faults had ended.
-fn recoveries([all_up, some_down]: [u64; 2], unfinished: u64, knows_members: bool) -> String {
+fn recoveries([all_up, some_down]: [u64; 2], unfinished: u64, knows_members: bool, seconds: u64) -> String {
     let mut text = format!(
         "After its faults, the cluster recovered in {} with all nodes up, and in {} with some down",
         count(all_up, "run"),
@@ -705,10 +728,7 @@ fn recoveries([all_up, some_down]: [u64; 2], unfinished: u64, knows_members: boo
     if !knows_members {
         text += ", for which the adapter must say `members`";
     }
-    text += &format!(
-        ". It had {RECOVERY_TIMEOUTS} timeouts for each node to do so, and {RECOVERY_DURATIONS} \
-         times its longest timer."
-    );
+    text += &format!(". {}", time_to_recover(seconds));
     if unfinished > 0 {
         text += &format!(
             " In {} it was stuck only with some seeds, or took too many steps to tell.",
@@ -716,6 +736,13 @@ fn recoveries([all_up, some_down]: [u64; 2], unfinished: u64, knows_members: boo
         );
     }
     text
+}
+
+fn time_to_recover(seconds: u64) -> String {
+    format!(
+        "The cluster had at least {seconds} s to recover, and {RECOVERY_DURATIONS} times its \
+         longest timer."
+    )
 }
 
 /// Says what a library does when it is stuck: nothing, or the same steps again and again.

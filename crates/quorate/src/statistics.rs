@@ -44,6 +44,11 @@ pub struct Statistics {
     /// The number of runs whose recovery took too many steps to tell, or that were stuck only with
     /// some seeds.
     pub unfinished_recoveries: u64,
+    /// The number of runs in which a library was still stuck when they were cut off before their
+    /// bound.
+    pub cut_off_recoveries: u64,
+    /// The number of runs with clocks that went on until a hold was over.
+    pub outlasting_runs: u64,
     /// The rules that fired in some run: bit k stands for rule k.
     pub fired_rules: u64,
     /// The cost of a run in rounds without faults.
@@ -185,6 +190,8 @@ impl Statistics {
             long_runs,
             recoveries,
             unfinished_recoveries,
+            cut_off_recoveries,
+            outlasting_runs,
             fired_rules,
             usual_cost,
             search,
@@ -200,6 +207,8 @@ impl Statistics {
         self.recoveries[0] += recoveries[0];
         self.recoveries[1] += recoveries[1];
         self.unfinished_recoveries += unfinished_recoveries;
+        self.cut_off_recoveries += cut_off_recoveries;
+        self.outlasting_runs += outlasting_runs;
         self.fired_rules |= fired_rules;
 
         self.usual_cost = usual_cost.or(self.usual_cost);

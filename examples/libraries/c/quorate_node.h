@@ -86,6 +86,10 @@ static inline void quorate_timer_at(const char *name, long long due) {
     quorate_say("timer %s at %lld.%03lld", name, due / 1000, due % 1000);
 }
 
+/* Stops the node on purpose when the present event ends, as an exit of its process would. What it has
+ * sent and stored counts, and it gets no event before its next boot. */
+static inline void quorate_stop(void) { quorate_say("stop"); }
+
 /* Ends the event at once. The node gets no other before its next boot. */
 _Noreturn static inline void quorate_panic(const char *why) {
     fputs(quorate.is_replay ? "error only in a replay, it panics: " : "panic ", quorate.out);

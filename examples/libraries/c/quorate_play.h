@@ -78,6 +78,10 @@ __attribute__((format(printf, 2, 3))) static inline bool quorate_fail(struct quo
     return false;
 }
 
+static inline bool quorate_has_stopped(const struct quorate_player *player, int node) {
+    return quorate_count(&player->answers[node], "stop") > 0;
+}
+
 /* Returns a copy of the line of a saved event, or NULL if the event cannot happen any more. */
 static inline char *quorate_as_it_can_happen(struct quorate_player *player, const char *event) {
     const struct quorate_lines *answer = &player->answers[player->me];
@@ -85,6 +89,7 @@ static inline char *quorate_as_it_can_happen(struct quorate_player *player, cons
     char *line;
     int next = 0;
 
+    if (!quorate_after(event, "boot") && quorate_has_stopped(player, player->me)) return NULL;
     if (quorate_after(event, "recv")) {
         if (asprintf(&line, "%d send %d %s", atoi(first), player->me, rest) < 0) abort();
         int count = quorate_count(&player->sent, line), saved_count = quorate_count(&player->saved_sent, line);
@@ -132,6 +137,7 @@ static inline bool quorate_can_go_on(struct quorate_player *player) {
 /* Returns true if a node holds a key during the present event. */
 static inline bool quorate_is_held(struct quorate_player *player, int node, const char *key) {
     const char *hold, *until;
+    if (quorate_has_stopped(player, node)) return false;
     for (int next = 0; (hold = quorate_next(&player->answers[node], "holds", &next));) {
         if ((until = quorate_after(hold, key))) return player->clocks[node] < (*until ? atof(until) : INFINITY);
     }

@@ -139,6 +139,8 @@ function open(library) {
     unsynced: (disk) => lines.push(`unsynced ${json(disk)}`),
     // The node holds a key until `Date.now()` reaches `until`, or until it no longer says so.
     holds: (key, until) => lines.push(`holds ${key}${until === undefined ? "" : ` ${until.toFixed(3)}`}`),
+    // The node stops on purpose when the present event ends, as with an exit of its process.
+    stop: () => lines.push("stop"),
     timerAt: (name, due) => lines.push(`timer ${name} at ${due.toFixed(3)}`),
   };
 
@@ -256,6 +258,7 @@ class Player {
   asItCanHappen(event) {
     const [verb, parts] = split(event);
     const [first, rest] = split(parts);
+    if (verb !== "boot" && this.said("stop").length) return null;
     if (verb === "recv") return this.surplus.get(`${first} send ${this.me} ${rest}`) >= 0 ? event : null;
     if (verb === "timer" || verb === "task") {
       return this.said(verb).some((line) => split(line)[0] === first) ? event : null;
@@ -312,6 +315,7 @@ class Player {
 
   // Returns the keys that a node holds during the present event.
   held(node) {
+    if (this.said("stop", node).length) return [];
     const holds = this.said("holds", node).map(split);
     return holds.filter(([, until]) => this.clocks[node] < Number(until || Infinity)).map(([key]) => key);
   }

@@ -31,6 +31,10 @@ static void task(int me, const char *name) {
         quorate_timer_at("renew", quorate_clock() + 5000);
         return;
     }
+    if (!strcmp(name, "quit")) {
+        quorate_stop();
+        return;
+    }
     nodes[me].count += 10;
     assert(strcmp(name, "fail"));
 }

@@ -20,6 +20,8 @@ const library = {
           out.holds("job", performance.now() + 10);
           out.holds("seat");
           out.timerAt("renew", performance.now() + 5);
+        } else if (name === "quit") {
+          out.stop();
         } else {
           count += 10;
         }

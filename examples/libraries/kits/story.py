@@ -25,6 +25,8 @@ class Member(quorate_node.Node):
             self.holds("job", time.time() + 0.01)
             self.holds("seat")
             self.timer_at("renew", time.monotonic() + 0.005)
+        elif name == "quit":
+            self.stop()
         else:
             self.count += 10
 

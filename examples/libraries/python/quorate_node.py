@@ -87,6 +87,11 @@ class Node:
         """Names a timer that fires when `time.time()` returns `due`. Call this in `describe`."""
         _lines.append(f"timer {name} at {max(0, math.ceil(due * 1e6 - 1e-3)) / 1000:.3f}")
 
+    def stop(self):
+        """Stops the node on purpose when the present event ends, as an exit of its process would.
+        What it has sent and stored counts, and it gets no event before its next boot."""
+        self.say("stop")
+
     def unsynced(self, disk):
         """Says what else the disk may hold after a crash, since it was not yet synced."""
         _store("unsynced", disk)
@@ -305,7 +310,10 @@ def _answers(cls, lines):
             _lines[:] = [f"error the kit does not know the line: {event}"]
         else:
             _is_replay = True
-            node = _replay(cls, nodes.get(_me), tuple(histories[_me]), done[_me])
+            node = nodes.get(_me)
+            # To copy the history at each event would make the time of a long run quadratic.
+            if done[_me] < len(histories[_me]):
+                node = _replay(cls, node, tuple(histories[_me]), done[_me])
             histories[_me] += [*clock, event]
             _is_replay, _lines[:], done[_me] = False, [], len(histories[_me])
             try:
@@ -414,6 +422,8 @@ class _Player:
         """Returns the line of a saved event, or `None` if the event cannot happen any more."""
         verb, rest = _split(event)
         first, rest = _split(rest)
+        if verb != "boot" and self.said(self.me, "stop"):
+            return None
         if verb == "recv" and self.surplus.get((int(first), f"send {self.me} {rest}"), -1) < 0:
             return None
         if verb in ("timer", "task") and first not in dict(map(_split, self.said(self.me, verb))):
@@ -465,5 +475,5 @@ class _Player:
 
     def held(self, node):
         """Returns the keys that a node holds during the present event."""
-        holds = map(_split, self.said(node, "holds"))
+        holds = map(_split, [] if self.said(node, "stop") else self.said(node, "holds"))
         return {key for key, until in holds if self.clocks[node] < float(until or "inf")}

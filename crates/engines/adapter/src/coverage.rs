@@ -46,6 +46,9 @@ pub struct Coverage {
     pub holders: usize,
     /// Whether some node had data that was not synced.
     pub has_unsynced: bool,
+    /// Whether some step has both changed the disk of its node and sent a message. A crash can come
+    /// after the write and before the message, but never the other way round.
+    pub saves_and_sends: bool,
     /// The number of steps in which the library has panicked, and the text of the first panic.
     pub panics: Option<(u64, String)>,
 }
@@ -54,7 +57,7 @@ impl Coverage {
     /// Returns true if some answer had a line by which progress shows.
     pub fn shows_progress(&self) -> bool {
         let has_log = self.last_index > 0 || self.keys.contains_key("log");
-        self.has_done || self.member_sets == 0 && has_log
+        self.has_done || self.member_sets == 0 && (has_log || self.holders > 0)
     }
 
     /// Sums up the steps of a table, without those that go beyond the `last_round`.
@@ -102,6 +105,9 @@ impl Coverage {
         }
 
         for (&(from, event), step) in taken() {
+            let saves = from != DOWN && table.status(from).disk != table.status(step.to).disk;
+            new.saves_and_sends |= saves && !table.effects[step.effects as usize].sends.is_empty();
+
             match &table.events[event as usize].event {
                 Event::Timer(name) => insert_kind(&mut new.timers, name),
                 Event::Task(name) => insert_kind(&mut new.tasks, name),

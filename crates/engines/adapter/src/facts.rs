@@ -4,13 +4,14 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+use quorate_fuzzer::STEP_TICKS;
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{
     Data, Group, Observation, Observations, Problem, Process, Requirement, RequirementClass,
     RunEnd, Value, Violation,
 };
 
-use crate::holds::{Holds, Overlap};
+use crate::holds::{Holds, Overlap, Tenure};
 use crate::members::Members;
 use crate::text::Text;
 use crate::time::Time;
@@ -22,7 +23,8 @@ pub(crate) const FIRST_PROBE: u32 = 10_001;
 /// Which requirements are judged besides those of safety.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Hash, Debug)]
 pub struct Judged {
-    /// Whether commands must be applied and other calls must succeed after the faults.
+    /// Whether commands must be applied, other calls must succeed, and a lock must be taken again
+    /// after the faults.
     pub progress: bool,
     /// Whether the facts that may change must come to be equal and true after the faults.
     pub converges: bool,
@@ -112,6 +114,8 @@ pub enum Fact {
     Holds(Text, Option<Time>),
     /// It no longer holds this key.
     Releases(Text),
+    /// It stops on purpose, and counts as down until it restarts.
+    Exit,
 }
 
 impl Fact {
@@ -158,8 +162,12 @@ pub struct Facts {
     served: Members,
     /// The probes that are no commands, by id.
     other_probes: BTreeMap<u32, OtherProbe>,
-    /// The nodes that have stopped, and not restarted.
+    /// The nodes that have panicked or gone beyond the last round, and not restarted.
     stopped: BTreeSet<Process>,
+    /// The nodes that have stopped on purpose, and not restarted.
+    exited: Members,
+    /// Whether the library has no calls, so that its nodes must take their keys by themselves.
+    lacks_calls: bool,
     holds: Holds,
     disagreement: Option<Witness>,
     stale_read: Option<Witness>,
@@ -195,7 +203,7 @@ impl Facts {
     pub const AGREEMENT: &str = "agreement";
     /// The name of the requirement on `reach`, `begin` and `end`.
     pub const FRESH_READS: &str = "fresh-reads";
-    /// The name of the requirement on `done`, `end` and `members`.
+    /// The name of the requirement on `done`, `end`, `members` and `holds`.
     pub const PROGRESS: &str = "progress";
     /// The name of the requirement on `now`.
     pub const CONVERGES: &str = "converges";
@@ -213,8 +221,35 @@ impl Facts {
         },
     );
 
-    fn can_progress(&self, end: &RunEnd) -> bool {
-        let up = |set: &Members| set.iter().filter(|who| end.correct(*who)).count();
+    /// Creates the facts of a run in which nothing has happened yet.
+    pub(crate) fn new(has_calls: bool) -> Self {
+        Self { lacks_calls: !has_calls, ..Self::default() }
+    }
+
+    /// Returns who has held a key in this run, and when.
+    pub fn tenures(&self) -> &[Tenure] {
+        &self.holds.tenures
+    }
+
+    /// Returns true if a node has stopped on purpose, and has not restarted.
+    pub fn has_exited(&self, who: Process) -> bool {
+        self.exited.contains(who)
+    }
+
+    /// Returns true if progress means that a node takes a key, and not that it applies commands.
+    pub fn is_lock(&self) -> bool {
+        self.lacks_calls || (self.all_members.is_empty() && !self.holds.tenures.is_empty())
+    }
+
+    /// Returns the end of a run in which the nodes that have stopped on purpose count as crashed.
+    fn with_exits(&self, end: &RunEnd) -> RunEnd {
+        RunEnd { faulty: end.faulty.iter().chain(self.exited.iter()).collect(), ..end.clone() }
+    }
+
+    /// Returns true if the run meets the [`PRECONDITION`](Self::PRECONDITION).
+    pub fn can_progress(&self, end: &RunEnd) -> bool {
+        let is_up = |who: &Process| end.correct(*who) && !self.has_exited(*who);
+        let up = |set: &Members| set.iter().filter(is_up).count();
         self.stopped.is_empty()
             && self.all_members.iter().all(|set| 2 * up(set) > set.iter().count())
     }
@@ -263,6 +298,11 @@ impl Facts {
         if !(have_faults_ended(end) && self.can_progress(end)) {
             return Ok(());
         }
+        if self.is_lock() {
+            return self.check_new_holder(end);
+        }
+
+        let end = &self.with_exits(end);
         self.check_old_commands(end)?;
 
         // The clients wait for the old commands, because a new one could carry them along.
@@ -271,6 +311,21 @@ impl Facts {
         }
         self.check_new_commands(end)?;
         self.check_other_probes()
+    }
+
+    /// Checks that some node holds some key after the faults. No more is demanded, because a key
+    /// may be meant for one use, such as `leader/3`.
+    fn check_new_holder(&self, end: &RunEnd) -> Result<(), Violation> {
+        let is_wanted = self.lacks_calls || self.is_probed;
+        if !is_wanted || self.holds.is_in_use_since(end.gst) {
+            return Ok(());
+        }
+
+        let text = match &self.holds.last_taken {
+            Some((key, _)) => format!("no node ever takes {key} again"),
+            None => "no node ever takes a key".into(),
+        };
+        Err(Violation { witnesses: Vec::new(), text })
     }
 
     /// Checks that what one node has applied is applied by all members. A command that no node has
@@ -379,6 +434,7 @@ impl Facts {
         if !(have_faults_ended(end) && self.stopped.is_empty()) {
             return Ok(());
         }
+        let end = &self.with_exits(end);
 
         // A node that has not joined need not agree, nor one that another takes for removed. But if
         // nobody has asked for its removal, and it takes itself for a member, the group has split.
@@ -441,9 +497,10 @@ impl Facts {
     }
 }
 
-/// A run in which the faults never end has no GST.
+/// A run in which the faults never end has no GST, or ends before it. The fuzzer puts GST between
+/// two steps, so a run that stands still from then on ends a part of a step earlier.
 fn have_faults_ended(end: &RunEnd) -> bool {
-    end.complete && end.gst > 0
+    end.complete && end.gst > 0 && end.gst < end.end_time.saturating_add(STEP_TICKS)
 }
 
 fn or(nodes: &[Process]) -> String {
@@ -527,6 +584,7 @@ impl Problem for Facts {
             Fact::Agree(key, value) | Fact::Now(key, value) => format!("{key} = {value}"),
             Fact::Panic => "panics, and stops".into(),
             Fact::Stop => "stops after the last round".into(),
+            Fact::Exit => "stops on purpose".into(),
             Fact::Failure => "the adapter fails".into(),
             Fact::Clock(time) => format!("its clock shows {time} ms"),
             Fact::Holds(key, Some(until)) => format!("holds {key} until {until} ms"),
@@ -590,11 +648,12 @@ impl Observations<Self> for Facts {
             }
             Fact::Panic | Fact::Stop => {
                 self.stopped.insert(who);
-                self.holds.release_all(who);
+                self.holds.crash(who, at);
             }
+            Fact::Exit => self.exited = self.exited.with(who),
             Fact::Clock(time) => self.holds.read_clock(who, at, *time),
             Fact::Holds(key, until) => self.holds.take(who, at, key, *until),
-            Fact::Releases(key) => self.holds.release(who, key),
+            Fact::Releases(key) => self.holds.release(who, at, key),
             Fact::Begin(id) => _ = self.reads.insert(*id, self.reached),
             Fact::End(id, index) => {
                 self.ended.insert(*id);
@@ -615,12 +674,13 @@ impl Observations<Self> for Facts {
         }
     }
 
-    fn crashed(&mut self, who: Process, _: u64) {
-        self.holds.release_all(who);
+    fn crashed(&mut self, who: Process, at: u64) {
+        self.holds.crash(who, at);
     }
 
     fn restarted(&mut self, who: Process, _: u64) {
         self.stopped.remove(&who);
+        self.exited = self.exited.without(who);
         self.now.values_mut().for_each(|values| _ = values.remove(&who));
         for command in self.commands.values_mut() {
             command.holders = command.holders.without(who);

@@ -7,6 +7,8 @@
 //!
 //! A holder has a timer for the end of its hold, so the next reading comes unless it crashes first.
 //! A pause makes that timer late, which does not prolong the hold.
+//!
+//! It also keeps the [tenures](Tenure) of a run, at which a search aims its faults.
 
 use std::collections::BTreeMap;
 
@@ -32,6 +34,24 @@ struct Hold {
     /// The first other node that has taken the key since the holder's last reading, and the true
     /// time of that. A later rival overlaps with this hold only if the first does.
     rival: Option<(Process, u64)>,
+    /// Its index in [`Holds::tenures`].
+    tenure: u32,
+}
+
+/// The time for which one node holds one key without a break. All its times are true ones.
+#[derive(Clone, Copy, Data)]
+pub struct Tenure {
+    /// The node that holds the key.
+    pub holder: Process,
+    /// When it took the key.
+    pub from: u64,
+    /// When it was seen to hold the key no longer, or `None` if it still does.
+    pub to: Option<u64>,
+    /// When the hold would expire, if it names its end. It takes the holder's clock to be exact
+    /// from its last reading on.
+    pub expiry: Option<u64>,
+    /// Whether a crash or a panic has ended it.
+    pub has_crashed: bool,
 }
 
 /// Two nodes that hold a key at the true time `at`.
@@ -49,6 +69,10 @@ pub(crate) struct Overlap {
 pub(crate) struct Holds {
     open: BTreeMap<(Text, Process), Hold>,
     readings: BTreeMap<Process, Reading>,
+    /// All tenures so far, in the order of their beginnings.
+    pub(crate) tenures: Vec<Tenure>,
+    /// The key that was last taken or prolonged, with the true time of that.
+    pub(crate) last_taken: Option<(Text, u64)>,
     /// The first overlap that was found.
     pub(crate) overlap: Option<Overlap>,
 }
@@ -89,16 +113,46 @@ impl Holds {
                 hold.rival.get_or_insert((who, at));
             }
         }
-        self.open.insert((key.clone(), who), Hold { until, rival: None });
+
+        let tenure = match self.open.get(&(key.clone(), who)) {
+            Some(prolonged) => prolonged.tenure,
+            None => {
+                let new = Tenure { holder: who, from: at, to: None, expiry: None, has_crashed: false };
+                self.tenures.push(new);
+                self.tenures.len() as u32 - 1
+            }
+        };
+        self.tenures[tenure as usize].expiry = self.expiry(who, until);
+        self.open.insert((key.clone(), who), Hold { until, rival: None, tenure });
+        self.last_taken = Some((key.clone(), at));
     }
 
-    pub(crate) fn release(&mut self, who: Process, key: &Text) {
-        self.open.remove(&(key.clone(), who));
+    /// Notes that a hold has expired, or that its node has given it up.
+    pub(crate) fn release(&mut self, who: Process, at: u64, key: &Text) {
+        if let Some(Hold { until, tenure, .. }) = self.open.remove(&(key.clone(), who)) {
+            let (to, expiry) = (Some(at), self.expiry(who, until));
+            let tenure = &mut self.tenures[tenure as usize];
+            *tenure = Tenure { to, expiry, ..*tenure };
+        }
     }
 
-    /// Ends all holds of a node that has crashed or stopped.
-    pub(crate) fn release_all(&mut self, who: Process) {
-        self.open.retain(|(_, holder), _| *holder != who);
+    /// Ends all holds of a node that has crashed or panicked.
+    pub(crate) fn crash(&mut self, who: Process, at: u64) {
+        for (_, hold) in self.open.extract_if(.., |(_, holder), _| *holder == who) {
+            let tenure = &mut self.tenures[hold.tenure as usize];
+            *tenure = Tenure { to: Some(at), has_crashed: true, ..*tenure };
+        }
+    }
+
+    /// Returns true if a key is held now, or was taken or prolonged at the true time `since` or
+    /// later. A hold that only outlives that time shows no progress.
+    pub(crate) fn is_in_use_since(&self, since: u64) -> bool {
+        !self.open.is_empty() || self.last_taken.as_ref().is_some_and(|(_, at)| *at >= since)
+    }
+
+    fn expiry(&self, who: Process, until: Option<Time>) -> Option<u64> {
+        let last = self.readings[&who];
+        until.map(|until| last.at + until.0.saturating_sub(last.clock.0))
     }
 }
 

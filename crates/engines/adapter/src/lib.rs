@@ -23,6 +23,7 @@ mod view;
 pub use connection::Source;
 pub use coverage::Coverage;
 pub use facts::{Facts, Judged};
+pub use holds::Tenure;
 pub use protocol::{Config, Member};
 pub use session::Session;
 pub use table::Naming;

@@ -16,7 +16,7 @@ use crate::time::Time;
 pub(crate) const HELLO: &str = "hello 1\n";
 
 /// The first words of all lines that an adapter may write.
-pub(crate) const KEYWORDS: [&str; 25] = [
+pub(crate) const KEYWORDS: [&str; 26] = [
     "send",
     "timer",
     "disk",
@@ -42,6 +42,7 @@ pub(crate) const KEYWORDS: [&str; 25] = [
     "clock",
     "holds",
     "schedules",
+    "stop",
 ];
 
 /// The most schedules of a node. More would leave no two runs with a step in common.
@@ -244,9 +245,19 @@ pub(crate) struct Status {
     pub(crate) members: Vec<Members>,
     /// The present values of the facts that may change.
     pub(crate) now: Vec<(Text, Text)>,
+    /// Whether it has stopped on purpose. It then has no timers, tasks or holds.
+    pub(crate) has_exited: bool,
 }
 
 impl Status {
+    /// Returns true if the two differ at most in their timers.
+    pub(crate) fn is_same_but_for_timers(&self, other: &Self) -> bool {
+        let Self { timers: _, alarms: _, holds, tasks, disk, unsynced, round, members, now, has_exited } = self;
+        (holds, tasks, disk, unsynced) == (&other.holds, &other.tasks, &other.disk, &other.unsynced)
+            && (round, members, now, has_exited)
+                == (&other.round, &other.members, &other.now, &other.has_exited)
+    }
+
     fn has_event(&self, name: &str) -> bool {
         let timers = self.timers.iter().map(|(name, _)| name);
         let alarms = self.alarms.iter().map(|(name, _)| name);
@@ -323,6 +334,8 @@ impl Answer {
                 "panic" => {
                     once(&mut effects.panic, texts.intern(&rest.replace(char::is_control, " "))?)?
                 }
+                "stop" if rest.is_empty() => status.has_exited = true,
+                "stop" => return Err("that line has only one word"),
                 "agree" => {
                     effects.facts.push(Fact::Agree(texts.intern(first)?, texts.intern(second)?))
                 }
@@ -342,6 +355,14 @@ impl Answer {
             let effects = Effects { panic: effects.panic, ..Effects::default() };
             return Ok(Self { effects, ..Self::default() });
         }
+        // A kit describes a node in the same way whether or not it has stopped.
+        if status.has_exited {
+            status.timers.clear();
+            status.alarms.clear();
+            status.tasks.clear();
+            status.holds.clear();
+        }
+
         // Only the order of the messages on one link counts. The rest often comes from a hash map.
         effects.sends.sort_by_key(|(to, _)| *to);
         effects.facts.sort_by(Fact::order);
@@ -358,7 +379,7 @@ impl Answer {
 
 /// Writes an answer again, without its `state`, and with its lines in a fixed order.
 pub(crate) fn written(status: &Status, effects: &Effects) -> String {
-    let Status { timers, alarms, holds, tasks, disk, unsynced, round, members, now } = status;
+    let Status { timers, alarms, holds, tasks, disk, unsynced, round, members, now, has_exited } = status;
     let mut lines = Vec::from_iter(effects.panic.iter().map(|text| format!("panic {text}")));
     lines.extend(effects.sends.iter().map(|(to, text)| format!("send {} {text}", to.0)));
     lines.extend(effects.facts.iter().filter_map(|fact| match fact {
@@ -381,6 +402,9 @@ pub(crate) fn written(status: &Status, effects: &Effects) -> String {
     lines.extend(round.iter().map(|round| format!("round {round}")));
     lines.extend(members.iter().map(|set| format!("members {}", set.to_string().replace('p', ""))));
     lines.extend(now.iter().map(|(key, value)| format!("now {key} {value}")));
+    if *has_exited {
+        lines.push("stop".into());
+    }
     lines.join("\n")
 }
 

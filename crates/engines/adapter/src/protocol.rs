@@ -33,6 +33,14 @@ const PROBED_KINDS_MAX: usize = 64;
 /// original.
 const TWIN_IDS: u32 = 1_000;
 
+/// The seconds that a library has to recover after its faults, unless the parameter `recovery` says
+/// otherwise. It must be longer than the usual dampings and leases, of which a library that compares
+/// times shows no timer.
+const RECOVERY_SECONDS: u64 = 120;
+
+/// The largest value of that parameter, which is a day.
+const RECOVERY_SECONDS_MAX: u64 = 86_400;
+
 /// A session, with the calls that its nodes get.
 #[derive(Clone)]
 pub struct Config {
@@ -45,6 +53,7 @@ pub struct Config {
     /// The number of nodes that are no members at first. They are the last ones.
     joiners: u16,
     last_round: u32,
+    recovery_seconds: u64,
 }
 
 impl Config {
@@ -53,7 +62,7 @@ impl Config {
     /// # Errors
     /// If a parameter is unknown or invalid.
     pub fn new(session: &Arc<Session>, setup: &Setup, judged: Judged) -> Result<Self, String> {
-        setup.check_known_with(&[], &["calls", "each", "joiners", "rounds"])?;
+        setup.check_known_with(&[], &["calls", "each", "joiners", "recovery", "rounds"])?;
         let known = &session.hello.calls;
         let find = |name: &str| {
             let unknown = || format!("the adapter has no call {name:?}; it has {}", names(known));
@@ -69,6 +78,7 @@ impl Config {
             calls: named.unwrap_or_else(|| Ok(known.clone()))?,
             calls_each: setup.number("each", CALLS_MAX.into(), 0, CALLS_MAX.into())? as u32,
             last_round: setup.number("rounds", u32::MAX.into(), 1, u32::MAX.into())? as u32,
+            recovery_seconds: setup.number("recovery", RECOVERY_SECONDS, 1, RECOVERY_SECONDS_MAX)?,
             joiners,
             judged,
         })
@@ -88,7 +98,55 @@ impl Config {
     pub fn knows_majorities(&self, n: u16) -> bool {
         let is_static =
             self.calls.iter().all(|call| Some(call) == self.session.hello.calls.first());
-        !self.judged.progress || is_static || self.session.usual_liveness(n - self.joiners).progress
+        !self.judged.progress || is_static || self.names_members(n)
+    }
+
+    /// Returns true if the adapter names the members of a group of `n`.
+    pub fn names_members(&self, n: u16) -> bool {
+        self.session.names_members(n - self.joiners)
+    }
+
+    /// Returns true if progress is judged in a group of `n`, and the answers so far give it a
+    /// meaning. A lock without a lease is stuck once its holder has crashed, and is meant to be. So
+    /// unless progress `is_named` in the question, it is demanded only of a lock whose holds name
+    /// their end, or whose nodes take it without a call, as in an election.
+    pub fn judges_progress(&self, n: u16, is_named: bool) -> bool {
+        let session = &self.session;
+        let is_meant = if session.has_calls() {
+            is_named || self.names_members(n) || !session.durations().holds.is_empty()
+        } else {
+            is_named || session.holds_keys()
+        };
+        self.judged.progress && is_meant
+    }
+
+    /// Returns the seconds that the library has at least to recover after its faults.
+    pub fn recovery_seconds(&self) -> u64 {
+        self.recovery_seconds
+    }
+
+    /// Returns the calls that a node gets after the faults of a run with clocks: the first kind,
+    /// and each that is about no member and has succeeded in any run. A call is given by the
+    /// choices of its step, of which a free one is `None`.
+    pub fn timed_probes(&self) -> Vec<Vec<Option<u32>>> {
+        let calls = &self.session.hello.calls;
+        let mut probes = Vec::new();
+        for (call, index) in calls.iter().zip(0..).take(PROBED_KINDS_MAX) {
+            let occasion = Occasion { kind: call.name.clone(), members: None };
+            if index > 0 && (call.names_member || !self.session.has_succeeded(&occasion)) {
+                continue;
+            }
+
+            let mut choices = Vec::new();
+            if calls.len() > 1 {
+                choices.push(Some(index));
+            }
+            if call.names_member {
+                choices.push(None);
+            }
+            probes.push(choices);
+        }
+        probes
     }
 
     /// Lets the clients make the call with this name after the faults, such as `read` or
@@ -101,11 +159,15 @@ impl Config {
     }
 
     fn key(&self) -> impl Eq + Hash + Debug {
-        (&self.calls, self.calls_each, self.joiners, self.last_round, self.judged)
+        (&self.calls, self.calls_each, self.joiners, self.last_round, self.recovery_seconds, self.judged)
     }
 }
 
 impl Clients for Config {
+    fn patience_ticks(&self) -> u64 {
+        self.recovery_seconds * 1_000 * TICKS_PER_MS
+    }
+
     fn is_only_for_liveness(&self, output: &AnyOutput) -> bool {
         !AnyProblem::is_panic(output) && matches!(output.get(), Fact::Command(..))
     }
@@ -163,7 +225,9 @@ impl Session {
     pub fn description(&self, prefix: &str, judged: Judged) -> Description {
         let hello = &self.hello;
         let calls = vec![&*names(&hello.calls).leak()].leak();
-        let mut parameters = Vec::new();
+        let seconds = vec![&*RECOVERY_SECONDS.to_string().leak()].leak();
+        let text = "the seconds that it has to recover after its faults";
+        let mut parameters = vec![Parameter { key: "recovery", values: seconds, text }];
         if self.has_calls() {
             parameters.extend([
                 Parameter { key: "calls", values: calls, text: "the calls made" },
@@ -292,6 +356,9 @@ impl Member {
             self.put_out_holds(status.holds.clone(), now, cx);
             self.set_alarms(&status.alarms, cx);
         }
+        if status.has_exited {
+            self.halt(Fact::Exit, cx);
+        }
     }
 
     /// Puts out which holds have begun, changed or ended.
@@ -304,6 +371,7 @@ impl Member {
         for old in &self.holds {
             if holds.iter().all(|hold| hold.key != old.key) {
                 cx.output(Fact::Releases(old.key.clone()));
+                cx.config.session.note_end_of_hold();
             }
         }
         for hold in holds.iter().filter(|hold| !self.holds.contains(hold)) {
@@ -379,11 +447,16 @@ impl Member {
             .for_each(|timer| cx.cancel_timer(timer));
     }
 
-    /// Drops the step, and ignores all events until a restart.
+    /// Drops the step, and halts the node.
     fn stop(&mut self, why: Fact, panic: &str, cx: &mut Context<'_, Self>) {
         if cx.config.judged.panics && why != Fact::Stop {
             std::panic::resume_unwind(Box::new(panic.to_owned()));
         }
+        self.halt(why, cx);
+    }
+
+    /// Ignores all events until a restart.
+    fn halt(&mut self, why: Fact, cx: &mut Context<'_, Self>) {
         self.timers.drain(..).for_each(|timer| cx.cancel_timer(timer));
         self.alarms.drain(..).for_each(|(timer, _)| cx.cancel_timer(timer));
         *self = Self { round: self.round, ..Self::default() };
@@ -472,8 +545,19 @@ impl Protocol for Member {
         self.tasks.iter().map(|id| Action { id: id.clone(), fairness: Fairness::Weak }).collect()
     }
 
+    fn observations(config: &Config, _: Group) -> Facts {
+        Facts::new(config.session.has_calls())
+    }
+
     fn requirements(config: &Config) -> Vec<Requirement<Facts>> {
-        config.judged.requirements(config.session.reads_clock()).cloned().collect()
+        let reads_clock = config.session.reads_clock();
+        let mut requirements = Vec::from_iter(config.judged.requirements(reads_clock).cloned());
+        for requirement in &mut requirements {
+            if reads_clock && requirement.name == Facts::PROGRESS {
+                requirement.text = "once faults end, a lock is taken again, or commands are applied";
+            }
+        }
+        requirements
     }
 
     fn domain(_: &Config) -> Domain {

@@ -27,6 +27,9 @@ pub struct Session {
     table: Mutex<Table>,
     failure: OnceLock<String>,
     new_steps: AtomicU64,
+    /// How many of the new steps were idle.
+    idle_steps: AtomicU64,
+    has_ended_hold: AtomicBool,
     deadline: Option<Instant>,
     is_overdue: AtomicBool,
     /// The calls other than commands that have succeeded in any run.
@@ -58,6 +61,8 @@ impl Session {
             table: table.into(),
             failure,
             new_steps,
+            idle_steps: 0.into(),
+            has_ended_hold: false.into(),
             deadline,
             is_overdue: false.into(),
             successes: Mutex::default(),
@@ -77,7 +82,9 @@ impl Session {
             }
             None => {
                 self.new_steps.fetch_add(1, Relaxed);
-                table.step(from, event).map_err(|why| self.failure.set(why)).ok()?
+                let step = table.step(from, event).map_err(|why| self.failure.set(why)).ok()?;
+                self.idle_steps.fetch_add(table.is_idle(from, event, step).into(), Relaxed);
+                step
             }
         };
         if let Some(journal) = &mut table.journal {
@@ -117,6 +124,21 @@ impl Session {
     /// Returns the number of steps for which the adapter was asked since the last call.
     pub fn take_new_steps(&self) -> u64 {
         self.new_steps.swap(0, Relaxed)
+    }
+
+    /// Returns how many of the new steps since the last call were idle: a timer fired, and the node
+    /// sent nothing and changed only its timers.
+    pub fn take_idle_steps(&self) -> u64 {
+        self.idle_steps.swap(0, Relaxed)
+    }
+
+    pub(crate) fn note_end_of_hold(&self) {
+        self.has_ended_hold.store(true, Relaxed);
+    }
+
+    /// Returns true if a hold has expired or was released in any run.
+    pub fn has_ended_hold(&self) -> bool {
+        self.has_ended_hold.load(Relaxed)
     }
 
     /// Returns true if the deadline has kept a step from an engine, whose result is then void.
@@ -186,16 +208,28 @@ impl Session {
     }
 
     /// Returns the liveness that the adapter asks for, by the first boot of p0 among `n` members or
-    /// by any answer so far: progress if it names the members, and convergence if it states a fact
-    /// that may change. Panics count too.
+    /// by any answer so far: progress if it names the members or may hold keys, and convergence if
+    /// it states a fact that may change. Panics count too.
     pub fn usual_liveness(&self, n: u16) -> Judged {
         let status = self.first_status(Process(0), n);
         let coverage = self.coverage(u32::MAX);
         Judged {
-            progress: (!status.members.is_empty() || coverage.member_sets > 0) && self.has_calls(),
+            progress: self.reads_clock() || (self.has_calls() && self.names_members(n)),
             converges: !status.now.is_empty() || coverage.changing_facts > 0,
             panics: true,
         }
+    }
+
+    /// Returns true if the first boot of p0 among `n` members, or any answer so far, has named the
+    /// members.
+    pub fn names_members(&self, n: u16) -> bool {
+        !self.first_status(Process(0), n).members.is_empty()
+            || lock(&self.table).statuses.iter().any(|status| !status.members.is_empty())
+    }
+
+    /// Returns true if any answer so far has had a line `holds`.
+    pub fn holds_keys(&self) -> bool {
+        lock(&self.table).statuses.iter().any(|status| !status.holds.is_empty())
     }
 
     /// Returns the durations of the timers and holds in all steps so far.

@@ -155,6 +155,14 @@ impl Table {
         Ok(step)
     }
 
+    /// Returns true if a step only lets a timer fire, as that of a ticker for metrics does: the
+    /// node sends nothing, and says the same as before except for its timers.
+    pub(crate) fn is_idle(&self, from: Id, event: Id, step: Step) -> bool {
+        matches!(self.events[event as usize].event, Event::Timer(_))
+            && self.effects[step.effects as usize].sends.is_empty()
+            && self.status(from).is_same_but_for_timers(self.status(step.to))
+    }
+
     /// Gives events to the node of `me`. Returns the answer to the last, also as it was written.
     pub(crate) fn ask(
         &mut self,

@@ -510,7 +510,7 @@ impl<'a> Execution<'a> {
             terminal: false,
             deadline: u64::MAX,
             gst: state.gst,
-            end_time: self.now(state),
+            end_time: self.now(state).max(state.gst),
             lost: Some(false),
         }
     }

@@ -54,6 +54,9 @@ pub struct Job<'a> {
 
 /// What the fuzzer must know about the requests of a library, to judge whether it recovers.
 pub trait Clients {
+    /// Returns the least time for which they wait for the group to recover, in ticks.
+    fn patience_ticks(&self) -> u64;
+
     /// Returns true for an output on which no safety requirement depends. It is observed only in a
     /// run whose faults have ended, because each change of the observations steers the searches.
     fn is_only_for_liveness(&self, output: &AnyOutput) -> bool;
@@ -147,6 +150,8 @@ pub struct JobResult {
     pub recoveries: [u64; 2],
     /// The number of those that took too many steps to tell, or were stuck only with some seeds.
     pub unfinished_recoveries: u64,
+    /// The number of those that were still stuck when they were cut off before their bound.
+    pub cut_off_recoveries: u64,
     /// The rules that fired: bit k stands for rule k.
     pub cited: u64,
 }

@@ -35,7 +35,8 @@ mod walk;
 pub use follow::{Followed, NamedEvent};
 pub use job::{AFTER_FAULTS, Clients, Finding, FoundBy, Job, JobResult, MINIMISE_WORK, Method};
 pub use random::Random;
-pub use recovery::{RECOVERY_DURATIONS, RECOVERY_SEEDS, RECOVERY_TIMEOUTS};
+pub use quorate_checker::network::STEP_TICKS;
+pub use recovery::{DELAYS_PER_TIMER, RECOVERY_DURATIONS};
 pub use run::PREFIX_EVENTS;
 
 /// Returns true if this engine was built with optimisation. Its users may have another level.

@@ -2,8 +2,11 @@
 //!
 //! From then on messages are much faster than timers, and timers fire in the order in which they
 //! expire. Once the group has finished its old work, the clients make the requests that wait for
-//! that moment. A group that has not recovered within the bound is reported only if it does not
-//! with several other seeds either.
+//! that moment.
+//!
+//! A stuck run is costly, so most runs have a short bound, in timeouts. That alone would refute a
+//! right library that beats often and waits long. So a group is reported only if it also stays
+//! stuck for the clients' patience, which is a time, and with several other seeds.
 
 use quorate_kernel::{Process, TimerCommand};
 
@@ -14,18 +17,31 @@ use crate::job::{Finding, FoundBy, Job, JobResult};
 use crate::random::Random;
 use crate::schedule::{Ending, Replay, Schedule};
 
-/// A group has this many timeouts for each of its nodes to recover.
-pub const RECOVERY_TIMEOUTS: u64 = 50;
+/// How long a run goes on while its group is stuck. It lasts until all parts are reached.
+#[derive(Clone, Copy)]
+struct Bound {
+    /// The timeouts for each node.
+    timeouts: u64,
+    /// Whether the time of the clients' patience must pass too.
+    is_patient: bool,
+    /// The steps after which the run is cut off, and is not judged.
+    steps_max: usize,
+}
 
-/// It also has the time of this many of its longest timers.
+/// The bound with which a shorter schedule is tried first.
+const TRIAL: Bound = Bound { timeouts: 6, ..USUAL };
+
+/// The bound of most runs, and of the one that is shown.
+const USUAL: Bound = Bound { timeouts: 50, is_patient: false, steps_max: 20_000 };
+
+/// The bound that decides. A right failure detector may count many periods, however long they are.
+const PATIENT: Bound = Bound { timeouts: 500, is_patient: true, steps_max: 200_000 };
+
+/// With any bound, a group has the time of this many of its longest timers.
 pub const RECOVERY_DURATIONS: u64 = 4;
 
 /// The number of seeds with which a group must fail to recover.
-pub const RECOVERY_SEEDS: u64 = 8;
-
-/// If nodes stay down, one more run has this many times the timeouts. A right failure detector may
-/// count many short periods before it gives a node up.
-const PATIENCE: u64 = 10;
+const RECOVERY_SEEDS: u64 = 8;
 
 /// The timeouts for each node for which a group must stay recovered. An earlier fault may show
 /// late, and views that change back and forth are equal now and then.
@@ -35,20 +51,15 @@ const STABLE_TIMEOUTS: u64 = 2;
 /// the bound, however many short timers fire before a long one.
 const REQUEST_SPACING: u64 = 12;
 
-/// The seeds, and the timeouts for each node, with which a shorter run is tried first. A run that
-/// is stuck for the whole bound is costly.
+/// The number of seeds with which a shorter schedule is tried first.
 const TRIAL_SEEDS: u64 = 4;
-const TRIAL_TIMEOUTS: u64 = 6;
 
 /// Where timers fire in order, many short ones come before a long one. Runs are then this much
 /// longer.
 pub(crate) const ORDERED_STRETCH: u64 = 4;
 
 /// A message takes the duration of the shortest timer, divided by this.
-const DELAYS_PER_TIMER: u64 = 20;
-
-/// The most steps after the faults. A run that has not reached the bound by then is not judged.
-const STEPS_MAX: usize = 20_000;
+pub const DELAYS_PER_TIMER: u64 = 20;
 
 /// How a run ends after its faults.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -64,6 +75,8 @@ pub(crate) enum End {
     Unsafe(usize),
     /// The run has too many steps, or too little time, to reach the bound.
     TooLong,
+    /// The group is stuck for the usual bound, and its run is too long to reach the patient one.
+    StuckWhenCutOff,
 }
 
 /// The part of a run after its faults.
@@ -104,6 +117,7 @@ pub(crate) fn judge(
     match end {
         End::Recovers => result.recoveries[usize::from(crashed != 0)] += 1,
         End::Unsure | End::TooLong => result.unfinished_recoveries += 1,
+        End::StuckWhenCutOff => result.cut_off_recoveries += 1,
         End::Unsafe(broken) => {
             let whole = Schedule { steps: [replay.taken, steps].concat(), ..schedule };
             return Some(whole.finding(execution, broken, FoundBy::LongRun));
@@ -122,10 +136,10 @@ pub(crate) fn judge(
         (steps, crashed) = (with_all, 0);
     }
     // A short trial may take a slow group for a stuck one. The whole bound is used only then.
-    for (seeds, timeouts) in [(TRIAL_SEEDS, TRIAL_TIMEOUTS), (RECOVERY_SEEDS, RECOVERY_TIMEOUTS)] {
+    for (seeds, bound) in [(TRIAL_SEEDS, TRIAL), (RECOVERY_SEEDS, USUAL)] {
         let work_max = execution.transitions.work + execution.minimise_work;
         let fails = &mut |execution: &mut Execution<'_>, replay: &Replay| {
-            let is_stuck = |seed| recover(execution, replay, crashed, seed, timeouts).0 == end;
+            let is_stuck = |seed| recover(execution, replay, crashed, seed, bound).0 == end;
             replay.violated.is_none() && (seed..seed + seeds).all(is_stuck)
         };
         let shorter = schedule.clone().minimise(execution, work_max, fails).replay(execution);
@@ -166,37 +180,35 @@ pub(crate) fn recover_with_any_seed(
     first_seed: u64,
 ) -> (End, Vec<LoggedStep>) {
     assert!(replay.violated.is_none(), "a run ends at its first violation");
-    let first = recover(execution, replay, crashed, first_seed, RECOVERY_TIMEOUTS);
+    let first = recover(execution, replay, crashed, first_seed, USUAL);
     if !matches!(first.0, End::Stuck(_)) {
         return first;
     }
 
+    // This run repeats the first and goes on, so a group that is only slow costs few new steps.
+    let end = match recover(execution, replay, crashed, first_seed, PATIENT) {
+        (End::Stuck(_), _) => first.0,
+        (End::TooLong, _) => End::StuckWhenCutOff,
+        other => return other,
+    };
+
     for seed in first_seed + 1..first_seed + RECOVERY_SEEDS {
-        match recover(execution, replay, crashed, seed, RECOVERY_TIMEOUTS) {
+        match recover(execution, replay, crashed, seed, USUAL) {
             (End::Stuck(_), _) => {}
             (End::Recovers | End::Idle, steps) => return (End::Unsure, steps),
             other => return other,
         }
     }
-
-    if crashed != 0 {
-        let patient = recover(execution, replay, crashed, first_seed, PATIENCE * RECOVERY_TIMEOUTS);
-        // If that run has too many steps, the group has still been stuck for the usual bound.
-        if matches!(patient.0, End::Recovers | End::Unsafe(_)) {
-            return patient;
-        }
-    }
-    first
+    (end, first.1)
 }
 
-/// Goes on from a run without further faults, for at least so many timeouts for each node. Returns
-/// how that ends, and its steps.
+/// Goes on from a run without further faults. Returns how that ends, and its steps.
 fn recover(
     execution: &mut Execution<'_>,
     replay: &Replay,
     crashed: NodeSet,
     seed: u64,
-    timeouts_max: u64,
+    bound: Bound,
 ) -> (End, Vec<LoggedStep>) {
     let mut state = replay.state.clone();
     (state.crashed, state.gst) = (crashed, replay.gst());
@@ -219,7 +231,7 @@ fn recover(
         is_probing: false,
         violated: None,
     };
-    (recovery.run(timeouts_max), recovery.steps)
+    (recovery.run(bound), recovery.steps)
 }
 
 /// Returns a random part of a duration.
@@ -228,14 +240,16 @@ fn jitter(ticks: u64, random: &mut Random) -> u64 {
 }
 
 impl Recovery<'_, '_> {
-    fn run(&mut self, timeouts_max: u64) -> End {
+    fn run(&mut self, bound: Bound) -> End {
+        let clients = self.execution.clients.filter(|_| bound.is_patient);
+        let patience = clients.map_or(0, |clients| clients.patience_ticks());
         let (mut start, n) = (self.state.clock, self.state.initial.inputs.len() as u64);
         let (mut timeouts, mut deadline, mut next_request, mut last_pending) = (0, None, 0, 0);
         let stretch = if self.execution.keeps_durations { ORDERED_STRETCH } else { 1 };
         self.request();
         let mut was_pending = self.execution.pending_at(&self.state).is_some();
 
-        while self.steps.len() < STEPS_MAX && !(self.execution.is_overdue)() {
+        while self.steps.len() < bound.steps_max && !(self.execution.is_overdue)() {
             let is_quiet = !self.exchange();
             if let Some(broken) = self.violated {
                 return End::Unsafe(broken);
@@ -266,8 +280,8 @@ impl Recovery<'_, '_> {
                 (was_pending, last_pending) = (true, timeouts);
             }
             let is_stable = timeouts - last_pending >= stretch * STABLE_TIMEOUTS * n;
-            if timeouts >= timeouts_max * n {
-                deadline.get_or_insert(start + RECOVERY_DURATIONS * self.durations.1);
+            if timeouts >= bound.timeouts * n {
+                deadline.get_or_insert(start + patience.max(RECOVERY_DURATIONS * self.durations.1));
             }
             let is_late = deadline.is_some_and(|deadline| self.state.clock >= deadline);
             match (pending, next) {

@@ -55,6 +55,8 @@ impl Node for Member {
             out.holds("job", Some(clock() + Duration::from_millis(10)));
             out.holds("seat", None);
             out.timer_at("renew", clock() + Duration::from_millis(5));
+        } else if name == "quit" {
+            out.stop();
         } else {
             self.count += 10;
         }

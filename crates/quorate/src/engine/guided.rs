@@ -209,9 +209,9 @@ impl NetworkRunner<'_> {
         // The fuzzer knows no clocks.
         if experiment.capabilities.has_opaque_states() && experiment.clocks().is_some() {
             let steps = work.count_of(ADAPTER_STEP);
-            let searched = self.search_library_with_clocks(random, steps, &is_stopped);
+            let searched = self.search_library_with_clocks(options.method, random, steps, &is_stopped);
             evidence.work = ADAPTER_STEP.times(searched.steps);
-            evidence.statistics.runs = searched.runs;
+            evidence.statistics = searched.statistics;
             match searched.violation {
                 Some((plan, index)) => {
                     evidence.findings.push(self.violation(&plan, index, Source::Random));
@@ -237,6 +237,7 @@ impl NetworkRunner<'_> {
         evidence.work = Work::STEP.times(result.work);
         evidence.statistics.recoveries = result.recoveries;
         evidence.statistics.unfinished_recoveries = result.unfinished_recoveries;
+        evidence.statistics.cut_off_recoveries = result.cut_off_recoveries;
 
         // Minimising takes a second or two, which is wasted if an earlier job has a violation.
         if let Some(found) = result.finding

@@ -219,11 +219,13 @@ impl<'e> Grounds<'_, 'e> {
         self.inconclusive(None)
     }
 
-    /// Returns the inconclusive outcome. Without a `reason`, the work has ended too early.
+    /// Returns the outcome of a requirement that stays open. Without a `reason`, the work has ended too early.
     fn inconclusive(&self, reason: Option<OpenReason>) -> (Outcome, String) {
         let unfinished =
             if self.violations.is_empty() { OpenReason::Stopped } else { OpenReason::Preempted };
-        (Outcome::Inconclusive, reason.unwrap_or(unfinished).to_string())
+        let reason = reason.unwrap_or(unfinished);
+        let outcome = if reason.is_untested() { Outcome::NotTested } else { Outcome::Inconclusive };
+        (outcome, reason.to_string())
     }
 
     /// Returns why no run of any engine could have violated a custom requirement, if that is so.

@@ -96,7 +96,10 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
     let outcome = if may_be_vacuous && shown.is_none() {
         Outcome::Inconclusive
     } else {
-        weakest_outcome(asked, &judgments)
+        match weakest_outcome(asked, &judgments) {
+            Outcome::NoViolation if relevant.iter().any(|found| found.lacks_test()) => Outcome::NotTested,
+            weakest => weakest,
+        }
     };
 
     let proofs = grounds.proofs(&judgments);

@@ -94,6 +94,9 @@ type Library[M, D any] struct {
 	// begin later, together with the next event, which adds to the delay that --timing synchronous
 	// is meant to bound.
 	NoOverlap bool
+	// MayExit says that the library calls os.Exit or log.Fatal on purpose, as a controller does that
+	// has lost its lease. Each such call then acts as Host.Stop, and not as a panic.
+	MayExit bool
 
 	// Label returns the text of a message. Its first word is its kind, and no other message has that
 	// text. The default is node.Text.
@@ -180,6 +183,7 @@ type scheduler interface {
 	Deadlines(deadlines []int64) []int64
 	Start(f func())
 	Run(f func(), switchesMax int) (failure string, panicValue any, stack []uintptr)
+	Freeze()
 	Destroy()
 }
 
@@ -225,6 +229,8 @@ type Host[M, D any] struct {
 	deadlines  []int64
 	// Whether the adapter has named a timer in the present answer.
 	hasNamedTimer bool
+	// Whether the node has stopped on purpose. Only Describe runs after that.
+	hasStopped bool
 
 	// The number of requests and streams that were begun towards each node.
 	serials  map[int]int
@@ -276,6 +282,13 @@ func (h *Host[M, D]) HoldsUntil(key string, until time.Time) {
 
 // Unsynced says what else the disk may hold after a crash. Call it in Describe.
 func (h *Host[M, D]) Unsynced(text string, disk D) { h.out.Unsynced(h.storage(text, disk)) }
+
+// Stop stops the node on purpose, as an exit of its process would, and does not return. What the node
+// has sent and stored so far counts. It is down until the search restarts it.
+func (h *Host[M, D]) Stop() {
+	h.hasStopped = true
+	os.Exit(1)
+}
 
 // Await blocks until the search does the task with this name, which is one word. That is usually at
 // once, and sometimes very late, as for a write to a slow disk. Goroutines that wait together may go
@@ -340,7 +353,9 @@ func (h *Host[M, D]) boot(stored *storage[D]) events[M, D] {
 	}
 
 	h.step(func() { h.run(func() { h.node = h.library.Boot(h, disk) }) })
-	if h.node == nil {
+	if h.node == nil && h.hasStopped {
+		panic(node.Error("the node stops within Boot, so it cannot be described: let a goroutine stop it once Boot has returned"))
+	} else if h.node == nil {
 		panic(node.Error("Boot is blocked, or has returned nil: start a goroutine for whatever waits"))
 	}
 	return events[M, D]{h}
@@ -383,10 +398,23 @@ func (h *Host[M, D]) setNow(now time.Time) {
 }
 
 // run starts f in the bubble, or fires the timers that are due if f is nil. It returns when all
-// goroutines are blocked.
+// goroutines are blocked, or when the node has stopped.
 func (h *Host[M, D]) run(f func()) {
+	if !h.hasStopped {
+		h.runInBubble(f)
+	}
+}
+
+func (h *Host[M, D]) runInBubble(f func()) {
 	failure, value, stack := h.scheduler.Run(f, switchesMax)
 	switch failure {
+	case "exit":
+		if !h.hasStopped && !h.library.MayExit {
+			panic(node.Panic{Place: place(stack), Value: "it calls os.Exit, as log.Fatal does (if that is meant, set MayExit: true)"})
+		}
+		h.hasStopped = true
+		h.scheduler.Freeze()
+		h.out.Stop()
 	case "panic":
 		if why, isOfAdapter := value.(node.Error); isOfAdapter {
 			panic(why)
@@ -433,7 +461,7 @@ func (h *Host[M, D]) timers() []int64 {
 
 // passUntil moves the clock forward, and fires each timer at its deadline.
 func (h *Host[M, D]) passUntil(end time.Time) {
-	for fired := 0; ; fired++ {
+	for fired := 0; !h.hasStopped; fired++ {
 		timers := h.timers()
 		if len(timers) == 0 || timers[0] > end.UnixNano() {
 			break
@@ -510,12 +538,16 @@ func (h events[M, D]) Describe() (string, storage[D]) {
 	var text string
 	var disk D
 	hasReturned := false
-	h.run(func() {
+	h.runInBubble(func() {
 		h.scheduler.Aside(func() { text, disk = h.node.Describe() })
 		hasReturned = true
 	})
 	if !hasReturned {
 		panic(node.Error("Describe is blocked: it must not wait for the library, nor take a lock that a blocked goroutine holds"))
+	}
+
+	if h.hasStopped {
+		return h.storage(text, disk)
 	}
 
 	for task := range h.tasks {

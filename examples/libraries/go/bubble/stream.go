@@ -35,9 +35,10 @@ func NodeAt(address string) (int, error) {
 	return node, nil
 }
 
-// Dial opens a stream to a node, and returns at once. All that one step writes to the stream
-// travels as one message, and the bytes arrive in order. If a message is lost, or the other node
-// crashes, the stream is silent, and fails with ECONNRESET once a probe has gone unanswered.
+// Dial opens a stream to a node, and returns at once, as a client does that connects lazily. All that
+// one step writes to the stream travels as one message, and the bytes arrive in order. If a message is
+// lost, or the other node crashes, the stream is silent, and fails with ECONNRESET once a probe has
+// gone unanswered.
 //
 // The library's Links must reorder messages, because one connection may overtake another.
 func (h *Host[M, D]) Dial(to int) net.Conn {
@@ -50,6 +51,33 @@ func (h *Host[M, D]) Dial(to int) net.Conn {
 			`twice, which TCP prevents: Dial needs "lossy no-duplicates" or "reliable"`))
 	}
 	return h.openStream(streamKey{to, h.newExchange(to), fromDialler})
+}
+
+// DialTimeout opens a stream as Dial does, but returns only when the other node has answered, as
+// net.DialTimeout does. It fails if that node is down or a message is lost: when the timeout has passed,
+// or, if that is zero or longer, when the stream breaks.
+func (h *Host[M, D]) DialTimeout(to int, timeout time.Duration) (net.Conn, error) {
+	s := h.Dial(to).(*stream[M, D])
+	s.signals.isConnect = true
+
+	// This timer is never polled, so it is no sign that the library watches the clock.
+	var expired <-chan time.Time
+	if timeout != 0 {
+		h.scheduler.Aside(func() { expired = time.After(timeout) })
+	}
+
+	for hasExpired := false; s.received == 0 && !s.isBroken && !hasExpired; {
+		select {
+		case <-s.changed:
+		case <-expired:
+			hasExpired = true
+		}
+	}
+	if s.received == 0 {
+		s.Close()
+		return nil, &net.OpError{Op: "dial", Net: "tcp", Addr: s.RemoteAddr(), Err: os.ErrDeadlineExceeded}
+	}
+	return s, nil
 }
 
 // Accepted returns the channel of the streams that other nodes have dialled. A stream arrives with
@@ -81,8 +109,8 @@ type segment struct {
 }
 
 // The signals of a segment test the stream. They keep their place among the bytes, so a probe gets
-// its echo only if nothing was lost in either direction.
-type signals struct{ isProbe, isEcho bool }
+// its echo only if nothing was lost in either direction. The first segment of DialTimeout gets one too.
+type signals struct{ isConnect, isProbe, isEcho bool }
 
 func (s segment) label(labelBytes func([]byte) string) string {
 	label := "Open"
@@ -90,6 +118,8 @@ func (s segment) label(labelBytes func([]byte) string) string {
 		label = labelBytes([]byte(s.data))
 	} else if s.isLast {
 		label = "Close"
+	} else if s.isConnect {
+		label = "Connect"
 	} else if s.signals != (signals{}) {
 		label = "KeepAlive"
 	}
@@ -196,7 +226,7 @@ func (s *stream[M, D]) take(next segment) {
 	if next.isEcho {
 		s.awaitsEcho = false
 	}
-	if next.isProbe && !s.hasEnded {
+	if (next.isProbe || next.isConnect) && !s.hasEnded {
 		s.signals.isEcho = true
 		s.flushLater()
 	}

@@ -10,6 +10,7 @@ import (
 	"math/rand"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -223,8 +224,9 @@ func main() {
 	}
 
 	library := bubble.Library[string, string]{
-		Name: name, Links: "lossy", Clock: name == "lease" || variant == "clock",
-		Restarts:        name == "counter" || name == "epoch" || variant == "restarts",
+		Name: name, Links: "lossy", Clock: name == "lease" || name == "controller" || variant == "clock",
+		Restarts:        name == "counter" || name == "epoch" || name == "registry" || variant == "restarts",
+		MayExit:         variant == "exits",
 		NoSwitchAtLocks: variant == "unswitched", NoOverlap: variant == "apart",
 		Boot: func(h *host, disk *string) bubble.Node[string, string] {
 			m := new(member)
@@ -254,16 +256,22 @@ func main() {
 				frames(h, m)
 			case "lease":
 				lease(h, m, variant == "late")
+			case "registry":
+				registry(h, m)
+			case "controller":
+				controller(h, m, variant == "stops")
+			case "prober":
+				prober(h, m)
 			default:
 				chores(h, m)
 			}
 			return m
 		},
 	}
-	if name != "select" && name != "goroutine" {
+	if !slices.Contains([]string{"select", "goroutine", "registry", "controller", "prober"}, name) {
 		library.Calls = []string{"go"}
 	}
-	if name == "counter" {
+	if name == "counter" || name == "controller" || name == "prober" {
 		library.Links = "lossy no-duplicates"
 	} else if variant == "tcp" {
 		library.Links = "tcp"

@@ -61,12 +61,12 @@ func (t *Transport) WriteTo(datagram []byte, address string) (time.Time, error) 
 	return time.Now(), err
 }
 
-func (t *Transport) DialTimeout(address string, _ time.Duration) (net.Conn, error) {
+func (t *Transport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
 	to, err := bubble.NodeAt(address)
 	if err != nil {
 		return nil, err
 	}
-	return t.host.Dial(to), nil
+	return t.host.DialTimeout(to, timeout)
 }
 
 func (t *Transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {

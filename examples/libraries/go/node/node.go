@@ -100,6 +100,10 @@ func (out *Out[M, D]) HoldsUntil(key string, until time.Time) {
 	out.Say("holds %s %s", key, milliseconds(until))
 }
 
+// Stop stops the node on purpose when the present event ends, as an exit of its process would. What
+// it has sent and stored counts, and it gets no event before its next boot.
+func (out *Out[M, D]) Stop() { out.Say("stop") }
+
 // TimerAt names a timer that fires when Now reaches a time. Call it in Describe.
 func (out *Out[M, D]) TimerAt(name string, due time.Time) {
 	out.Say("timer %s at %s", name, milliseconds(due.Add(time.Microsecond-1)))

@@ -113,6 +113,10 @@ func (p *player) said(node int, keyword string) (rests []string) {
 func (p *player) asItCanHappen(event string) (string, bool) {
 	verb, rest := split(event)
 	first, rest := split(rest)
+	if verb != "boot" && p.said(p.me, "stop") != nil {
+		return event, false
+	}
+
 	switch verb {
 	case "recv":
 		surplus, isSent := p.surplus[fmt.Sprintf("%s send %d %s", first, p.me, rest)]
@@ -199,6 +203,9 @@ func (p *player) judge() error {
 
 // held returns the keys that a node holds during the present event.
 func (p *player) held(node int) (keys []string) {
+	if p.said(node, "stop") != nil {
+		return nil
+	}
 	for _, hold := range p.said(node, "holds") {
 		if key, until := split(hold); readTime(p.clocks[node]) < readTime(until) && !slices.Contains(p.traitors, node) {
 			keys = append(keys, key)

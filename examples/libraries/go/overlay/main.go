@@ -41,12 +41,13 @@ var edits = []edit{
 	{"runtime/proc.go", "func gosched_m(gp *g) {", "$0 bubbleYields(gp);"},
 	{"runtime/proc.go", "\tgdestroy(gp)\n\tschedule()", "\tb := nodeBubbleOf(gp); gdestroy(gp)\n\tif b != nil { b.next() }; schedule()"},
 	{"runtime/sema.go", "\t\tlockWithRank(&root.lock, lockRankRoot)\n\t\t// Add ourselves", "bubbleAcquires(gp, addr, reason); $0"},
+	{"runtime/sema.go", "func notifyListWait(l *notifyList, t uint32) {", "$0 bubbleAwaitsSignal(l);"},
 	{"runtime/panic.go", "\tpreprintpanics(&p)", "bubblePanics(e); $0"},
 
-	// What would end the process ends only the node, as a panic does.
+	// What would end the process ends only the node.
 	{"runtime/panic.go", "func sync_fatal(s string) {", `$0 bubbleDies("fatal error: " + s);`},
 	{"runtime/panic.go", "func internal_sync_fatal(s string) {", `$0 bubbleDies("fatal error: " + s);`},
-	{"runtime/proc.go", "func os_beforeExit(exitCode int) {", `$0 bubbleDies("it calls os.Exit, as log.Fatal does");`},
+	{"runtime/proc.go", "func os_beforeExit(exitCode int) {", "$0 bubbleExits();"},
 
 	// A node has no thread of its own, gets no signal, and its finalizers never run.
 	{"runtime/proc.go", "func LockOSThread() {", "$0 if bubbleIsInside() { return };"},

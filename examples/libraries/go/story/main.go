@@ -22,6 +22,8 @@ func (m *member) Task(name string) {
 		m.out.HoldsUntil("job", m.out.Now().Add(10*time.Millisecond))
 		m.out.Holds("seat")
 		m.out.TimerAt("renew", m.out.Now().Add(5*time.Millisecond))
+	} else if name == "quit" {
+		m.out.Stop()
 	} else if m.count += 10; name == "fail" {
 		panic("two\nlines")
 	}

@@ -63,6 +63,8 @@ type nodeBubble struct {
 
 	// The goroutines that have waited for a lock or a WaitGroup, with its address.
 	semaphores []bubbleSemaphore
+	// The lists of each sync.Cond for which a goroutine has waited.
+	conditions map[*notifyList]bool
 }
 
 type bubblePool struct {
@@ -110,7 +112,7 @@ func (Frame) NewNodeBubble() any {
 	b.id, b.now, b.node = bubbleGen.Add(1), bubbleOrigin, b
 	// A bubble that counts as active never wakes the goroutines of testing/synctest.
 	b.active = 1
-	b.pools = map[bubblePool][]any{}
+	b.pools, b.conditions = map[bubblePool][]any{}, map[*notifyList]bool{}
 	return b
 }
 
@@ -161,8 +163,8 @@ func (b *nodeBubble) Start(f func()) {
 }
 
 // Run starts f as a goroutine of the bubble, or fires the timers that are due if f is nil. It
-// returns when all goroutines of the bubble are blocked, or with a failure: "panic", "busy" after
-// switchesMax switches, "socket" or "shared". A failure comes with the calls of a goroutine.
+// returns when all goroutines of the bubble are blocked, or with a failure: "panic", "exit", "busy"
+// after switchesMax switches, "socket" or "shared". A failure comes with the calls of a goroutine.
 func (b *nodeBubble) Run(f func(), switchesMax int) (failure string, panicValue any, stack []uintptr) {
 	if b.failure == "" {
 		gp := getg()
@@ -257,8 +259,18 @@ func (b *nodeBubble) fail(failure string, culprit *g) {
 	}
 }
 
+// Freeze follows the failure "exit". The goroutines that could still run never will, and Run works
+// again, so that the caller can read what the node has left.
+func (b *nodeBubble) Freeze() {
+	b.runnable, b.failure, b.panicValue, b.panicStack = gQueue{}, "", nil, nil
+}
+
 // Destroy ends all goroutines of the bubble where they are, as a crash does. No deferred call runs.
 func (b *nodeBubble) Destroy() {
+	for list := range b.conditions {
+		b.leave(list)
+	}
+
 	systemstack(func() {
 		// A goroutine that waits for a socket is known to the poller, and cannot be removed.
 		if b.failure == "socket" {
@@ -282,9 +294,11 @@ func (b *nodeBubble) Destroy() {
 				return
 			}
 
-			// A channel that was made outside the bubble outlives it.
+			// The waiters point into a stack that is freed below. Even a channel of this bubble may
+			// outlive it, if a global variable refers to the node, and the garbage collector would
+			// then follow those pointers.
 			for waiter := gp.waiting; waiter != nil; waiter = waiter.waitlink {
-				if c := bubbleChannel(waiter); c != nil && c.bubble == nil {
+				if c := bubbleChannel(waiter); c != nil {
 					lock(&c.lock)
 					bubbleDequeue(&c.recvq, waiter)
 					bubbleDequeue(&c.sendq, waiter)
@@ -302,6 +316,24 @@ func (b *nodeBubble) Destroy() {
 			mp.curg = caller
 		})
 	})
+}
+
+// leave takes the goroutines of the bubble off the list of a sync.Cond. Another node may reach that
+// through a global variable, and its signal would wake whichever goroutine has taken their place.
+func (b *nodeBubble) leave(list *notifyList) {
+	link := &list.head
+	for list.tail = nil; *link != nil; {
+		if waiter := *link; nodeBubbleOf(waiter.g) == b {
+			*link = waiter.next
+		} else {
+			list.tail, link = waiter, &waiter.next
+		}
+	}
+
+	// Signal serves the tickets in order, and would spend itself on those that nobody holds any more.
+	if list.head == nil {
+		list.notify = list.wait.Load()
+	}
 }
 
 func bubbleDequeue(queue *waitq, waiter *sudog) {
@@ -415,6 +447,13 @@ func (b *nodeBubble) forgetSemaphore(gp *g) {
 	}
 }
 
+// bubbleAwaitsSignal is called before a goroutine waits for a sync.Cond.
+func bubbleAwaitsSignal(list *notifyList) {
+	if b := nodeBubbleOf(getg()); b != nil {
+		b.conditions[list] = true
+	}
+}
+
 // bubblePanics is called for a panic that would end the program, and does not return in a bubble.
 func bubblePanics(value any) {
 	if bubbleIsInside() {
@@ -424,11 +463,16 @@ func bubblePanics(value any) {
 }
 
 // bubbleDies is called for anything else that would end the program, and does not return in a bubble.
-func bubbleDies(value any) {
+func bubbleDies(value any) { bubbleEnds("panic", value) }
+
+// bubbleExits is called by os.Exit, and does not return in a bubble.
+func bubbleExits() { bubbleEnds("exit", nil) }
+
+func bubbleEnds(failure string, value any) {
 	if b := nodeBubbleOf(getg()); b != nil {
 		stack := make([]uintptr, 64)
 		b.panicValue, b.panicStack = value, stack[:callers(1, stack)]
-		b.fail("panic", getg())
+		b.fail(failure, getg())
 		block()
 	}
 }

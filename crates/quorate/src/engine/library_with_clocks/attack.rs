@@ -1,0 +1,441 @@
+//! Aims faults at a node that holds a key, and follows the run until that hold is over.
+//!
+//! A holder is most dangerous when it knows least. So an *attack* takes one grant or renewal of a
+//! calm run, and combines some of these:
+//!
+//! - The grant arrives at the last moment before a timeout of the holder. That is the longest delay
+//!   which the holder accepts, and so the worst for a lease that it counts from the arrival.
+//! - The holder is cut off, so that it never hears that its key has gone to another node.
+//! - The nodes that have granted the key restart, and may have forgotten that.
+//! - The holder crashes, and may come back with what its disk says.
+
+use quorate_adapter::Tenure;
+use quorate_kernel::any::AnyProtocol;
+use quorate_kernel::{Faults, Links, Process, ProcessSet, Protocol as _, Timing};
+use quorate_simulator::semantics::FaultEvent;
+use quorate_simulator::{EnabledEvent, MessageOutcome, RunPlan};
+
+use super::dice::Dice;
+use super::disturbance::{add_call, calm_plan, explore};
+use super::runs::{End, Message, Ran, Runs, WAIT_MAX, messages};
+
+/// The number of attacks on one calm run.
+const ATTACKS_PER_RUN: usize = 4;
+
+/// An attack is mostly on one of so many first messages of a tenure, since a later one costs more.
+const EARLY_MESSAGES: usize = 6;
+
+/// The bounds on delays within which a node has handled a message, also if that waits for a task.
+const SETTLING_DELAYS: u64 = 5;
+
+/// What the attacks of one search have learned.
+#[derive(Default)]
+pub(super) struct Attacker {
+    /// For how long the last holder that was cut off has gone on holding, in ticks. For a hold that
+    /// names no end, this is the only measure of its lease.
+    lease: u64,
+    /// Whether a long calm run has shown no hold, so that the library may have none.
+    has_waited_in_vain: bool,
+}
+
+/// A calm run in which a node holds a key.
+pub(super) struct Target {
+    plan: RunPlan,
+    tenure: Tenure,
+    /// The messages that the holder has received, in the order of their arrival.
+    received: Vec<(Message, u64)>,
+}
+
+/// A run with the faults of one attack.
+pub(super) struct Attack {
+    pub(super) plan: RunPlan,
+    pub(super) holder: Process,
+    /// The time from which the run differs from the calm one.
+    begins_at: u64,
+    /// The time at which all its faults have happened.
+    pub(super) ends_at: u64,
+    /// Whether the holder stays cut off.
+    is_cut_off: bool,
+    /// Whether the holder has crashed.
+    has_crashed: bool,
+}
+
+impl Attacker {
+    /// Makes a calm run, and some attacks on it. A library without holds gets runs with random
+    /// disturbances in their place, which are longer than the usual ones.
+    pub(super) fn attack(&mut self, runs: &mut Runs<'_>, dice: &mut Dice<'_>) -> Result<(), End> {
+        let calm = calm_plan(runs, dice);
+        let Some(target) = self.find_target(runs, calm, dice)? else {
+            dice.stretch();
+            return explore(runs, dice);
+        };
+
+        for _ in 0..ATTACKS_PER_RUN {
+            dice.span = dice.span.max(self.lease);
+            let attack = target.draw_attack(runs, dice);
+            self.follow(runs, attack, dice)?;
+            if runs.is_spent() {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets a calm run go on until a node holds a key, and then for one more span, in which the
+    /// node may renew it.
+    pub(super) fn find_target(
+        &mut self,
+        runs: &mut Runs<'_>,
+        mut plan: RunPlan,
+        dice: &mut Dice<'_>,
+    ) -> Result<Option<Target>, End> {
+        let session = runs.session();
+        if !session.reads_clock() || (self.has_waited_in_vain && !session.holds_keys()) {
+            return Ok(None);
+        }
+
+        // A library may wait out an old lease before it grants the first one.
+        let work_max = runs.work() + runs.work_max / 2;
+        let mut end = SETTLING_DELAYS * runs.model().delay_ticks;
+        let first = loop {
+            let ran = runs.run_until(&mut plan, end)?;
+            if let Some(tenure) = ran.facts.tenures().first() {
+                break *tenure;
+            }
+            if ran.is_cut_off || end >= dice.patience || runs.work() > work_max {
+                runs.count(&plan, &ran);
+                self.has_waited_in_vain = true;
+                return Ok(None);
+            }
+            add_call(runs, &mut plan, dice.random.pick(&runs.nodes()), end + 1);
+            end *= 2;
+        };
+
+        // The span was drawn before this hold was seen, perhaps the first of all.
+        if let Some(expiry) = first.expiry.filter(|expiry| *expiry < WAIT_MAX) {
+            dice.span = expiry - first.from;
+        }
+        let end = first.from + dice.span.max(self.lease) * dice.random.pick(&[1, 1, 1, 4]) / 2;
+        let ran = runs.run_until(&mut plan, end)?;
+        runs.count(&plan, &ran);
+        // A run that is cut off may end before the hold.
+        if ran.facts.tenures().is_empty() {
+            return Ok(None);
+        }
+        let tenure = dice.random.pick(ran.facts.tenures());
+
+        let mut received = Vec::new();
+        for message in messages(&runs.events_of(&plan)) {
+            if let Some(at) = message.received_at
+                && message.id.to == tenure.holder
+                && tenure.to.is_none_or(|to| at < to)
+            {
+                received.push((message, at));
+            }
+        }
+        received.sort_by_key(|(_, at)| *at);
+        Ok(Some(Target { plan, tenure, received }))
+    }
+
+    /// Follows an attack until its hold is over, and lets rivals ask for the key meanwhile.
+    fn follow(
+        &mut self,
+        runs: &mut Runs<'_>,
+        mut attack: Attack,
+        dice: &mut Dice<'_>,
+    ) -> Result<(), End> {
+        let mut ran = attack.outlast(runs, dice)?;
+        let released_at = attack.last_tenure(&ran).and_then(|tenure| tenure.to);
+        if let Some(at) = released_at.filter(|at| attack.is_cut_off && *at > attack.ends_at) {
+            self.lease = at - attack.ends_at;
+        }
+
+        // Only now is it known when the hold ends, and so when a rival has its best chance.
+        if runs.session().has_calls() && !attack.has_crashed && !ran.is_cut_off {
+            let end = attack.plan.end_time;
+            attack.add_rivals(runs, released_at.unwrap_or(end), dice);
+            ran = runs.run_until(&mut attack.plan, end)?;
+        }
+
+        // What the holder has sent meanwhile, or believes still, may harm its successor.
+        if attack.is_cut_off && !ran.is_cut_off && dice.random.chance(2) {
+            let now = attack.plan.end_time;
+            heal(&mut attack.plan, now);
+            if may_restart(runs, attack.holder) && dice.random.chance(4) {
+                restart(&mut attack.plan, attack.holder, now, 1);
+            }
+            ran = runs.run_until(&mut attack.plan, now + dice.span / 2)?;
+        }
+        runs.count(&attack.plan, &ran);
+        Ok(())
+    }
+}
+
+impl Target {
+    /// Draws those faults of an attack that the model allows.
+    pub(super) fn draw_attack(&self, runs: &Runs<'_>, dice: &mut Dice<'_>) -> Attack {
+        let (model, holder) = (runs.model(), self.tenure.holder);
+        let grants = self.draw_grants(model.delay_ticks, dice);
+        let last_sent = grants.iter().map(|(message, _)| message.sent_at).max();
+        let last_received = grants.iter().map(|(_, at)| *at).max();
+        let granted_at = last_received.unwrap_or(0).max(self.tenure.from);
+
+        // A later call might release the key.
+        let mut plan = self.plan.clone();
+        plan.requests.retain(|call| call.at <= granted_at);
+
+        // While the grant is late, the holder must not ask again.
+        let may_delay = model.timing != Timing::Synchronous;
+        let (mut silent_from, mut deaf_from) = (granted_at + 1, granted_at + 1);
+        let mut is_late = false;
+        if let Some(last_sent) = last_sent
+            && may_delay
+            && dice.random.chance(5)
+        {
+            let arrival = self.last_moment(runs, (grants[0].1, granted_at), dice);
+            for (message, _) in &grants {
+                let outcome = MessageOutcome::Arrives(arrival - message.sent_at);
+                plan.message_outcomes.entry(message.id).or_insert(outcome);
+            }
+            (silent_from, deaf_from, is_late) = (last_sent + 1, arrival + 1, true);
+        }
+
+        let is_cut = |fault: &FaultEvent| matches!(fault, FaultEvent::Cut { .. });
+        let may_cut = (may_delay || model.links == Links::Lossy) && !runs.scripts(is_cut);
+        let is_cut_off = may_cut && dice.random.chance(if is_late { 7 } else { 5 });
+        if is_cut_off {
+            let alone = ProcessSet::from_iter([holder]);
+            let others = ProcessSet::from_iter(runs.instance.group.others(holder));
+            let outgoing = FaultEvent::Cut { from: alone.clone(), to: others.clone() };
+            plan.fault_events.push((silent_from, outgoing));
+            // A holder that still hears the others may take that for a sign that all is well.
+            if dice.random.chance(7) {
+                plan.fault_events.push((deaf_from, FaultEvent::Cut { from: others, to: alone }));
+            }
+        }
+
+        let begins_at = silent_from;
+        let mut attack =
+            Attack { plan, holder, begins_at, ends_at: deaf_from, is_cut_off, has_crashed: false };
+        let is_harmless = !is_late && !is_cut_off;
+        if dice.random.chance(if is_harmless { 6 } else { 2 }) {
+            attack.restart_grantors(runs, self.grantors(granted_at), dice);
+        }
+        if attack.plan.fault_events == self.plan.fault_events || dice.random.chance(1) {
+            attack.crash_holder(runs, dice);
+        }
+        attack.plan.sort();
+        attack
+    }
+
+    /// Draws a message that has given the key to the holder or may have renewed it. A quorum grants
+    /// together, so the result mostly also has the message that each other node has sent at about
+    /// the same time. It is sorted by arrival.
+    fn draw_grants(&self, delay_ticks: u64, dice: &mut Dice<'_>) -> Vec<(Message, u64)> {
+        let before = self.received.partition_point(|(_, at)| *at <= self.tenure.from);
+        let mut candidates = &self.received[before.saturating_sub(1)..];
+        if dice.random.chance(7) {
+            candidates = &candidates[..candidates.len().min(EARLY_MESSAGES)];
+        }
+        if candidates.is_empty() {
+            return Vec::new();
+        }
+
+        let mut grants = vec![dice.random.pick(candidates)];
+        if dice.random.chance(7) {
+            let sent_at = grants[0].0.sent_at;
+            let mut near = self.received.clone();
+            near.retain(|(message, _)| message.sent_at.abs_diff(sent_at) <= delay_ticks);
+            near.sort_by_key(|(message, _)| message.sent_at.abs_diff(sent_at));
+            for (message, at) in near {
+                if grants.iter().all(|(grant, _)| grant.id.from != message.id.from) {
+                    grants.push((message, at));
+                }
+            }
+        }
+        grants.sort_by_key(|(_, at)| *at);
+        grants
+    }
+
+    /// Returns a time just before a timeout of the holder. Its grants arrive from `first` to `last`
+    /// in the calm run.
+    fn last_moment(&self, runs: &Runs<'_>, (first, last): (u64, u64), dice: &mut Dice<'_>) -> u64 {
+        let settling = SETTLING_DELAYS * runs.model().delay_ticks;
+        let timers_at = |end_time: u64| {
+            let mut timers = Vec::new();
+            for pending in runs.instance.pending(&RunPlan { end_time, ..self.plan.clone() }) {
+                if let EnabledEvent::Timer(who, setting, timer) = &pending.event
+                    && *who == self.tenure.holder
+                    && AnyProtocol::as_action(timer).is_none()
+                    && (last + 1..last + WAIT_MAX).contains(&pending.due)
+                {
+                    timers.push((pending.due, *setting));
+                }
+            }
+            timers
+        };
+
+        // A timer that the grant cancels is the timeout of its request, unlike that of a ticker.
+        // A library may also leave its timeouts running, or only compare times.
+        let running = timers_at(first.saturating_sub(1));
+        let later = timers_at((last + settling).min(self.plan.end_time));
+        let mut cancelled = running.clone();
+        cancelled.retain(|timer| timer.0 > last + settling && !later.contains(timer));
+        let due = match cancelled.first() {
+            Some((earliest, _)) if dice.random.chance(5) => *earliest,
+            _ if !running.is_empty() && dice.random.chance(4) => dice.random.pick(&running).0,
+            _ => return last + 1 + dice.below(dice.span * 3 / 2),
+        };
+
+        // The longer lead is for a node that handles the message in a later task.
+        let lead = dice.random.pick(&[1_000, settling]);
+        due - lead.min((due - last).div_ceil(2))
+    }
+
+    /// Returns the nodes from which the holder has heard by some time.
+    fn grantors(&self, until: u64) -> ProcessSet {
+        let heard = self.received.iter().filter(|(_, at)| *at <= until);
+        heard.map(|(message, _)| message.id.from).collect()
+    }
+}
+
+impl Attack {
+    /// Restarts some of the nodes, one after the other, so that only one is ever down.
+    fn restart_grantors(&mut self, runs: &Runs<'_>, grantors: ProcessSet, dice: &mut Dice<'_>) {
+        // An early restart leaves most of the lease, and a late one lets a stored lease grow old.
+        let mut at = self.ends_at + if dice.random.chance(5) { 0 } else { dice.below(dice.span / 2) };
+        let takes_all = dice.random.chance(5);
+        let longest_outage = if dice.random.chance(6) { 1_000 } else { dice.span / 10 };
+
+        for who in grantors.iter() {
+            if may_restart(runs, who) && (takes_all || dice.random.chance(4)) {
+                let outage = 1 + dice.below(longest_outage);
+                restart(&mut self.plan, who, at, outage);
+                at += outage + 1;
+                self.ends_at = at;
+            }
+        }
+    }
+
+    /// Crashes the holder, if the model allows that, for good or for about a lease.
+    fn crash_holder(&mut self, runs: &Runs<'_>, dice: &mut Dice<'_>) {
+        let at = self.ends_at + dice.below(dice.span / 2);
+        if may_restart(runs, self.holder) && dice.random.chance(6) {
+            let outage = 1 + dice.below(2 * dice.span);
+            restart(&mut self.plan, self.holder, at, outage);
+            (self.ends_at, self.has_crashed) = (at + outage + 1, true);
+        } else if may_stay_down(runs) {
+            self.plan.fault_events.push((at, crash(self.holder)));
+            (self.ends_at, self.has_crashed) = (at + 1, true);
+        }
+    }
+
+    /// Makes the run longer and longer until the hold is over, or until the patience is.
+    fn outlast(&mut self, runs: &mut Runs<'_>, dice: &mut Dice<'_>) -> Result<Ran, End> {
+        let settling = SETTLING_DELAYS * runs.model().delay_ticks;
+        // A holder that is not cut off may rightly renew its key for ever.
+        let is_endless = !self.is_cut_off && !self.has_crashed;
+        let mut wait = if is_endless { dice.span } else { settling };
+
+        loop {
+            let now = self.ends_at + wait;
+            let ran = runs.run_until(&mut self.plan, now)?;
+            if ran.is_cut_off || is_endless {
+                return Ok(ran);
+            }
+
+            let Some(tenure) = self.last_tenure(&ran) else { return Ok(ran) };
+            let is_over = match tenure.to {
+                None => false,
+                // The other nodes may not know of the crash, and wait for the lease to end.
+                Some(to) if tenure.has_crashed => {
+                    ran.facts.tenures().iter().any(|next| next.from >= to)
+                }
+                Some(_) => true,
+            };
+            // The first holds are not yet among the durations from which the patience is made.
+            let expiry = tenure.expiry.filter(|expiry| (now..now + WAIT_MAX).contains(expiry));
+            let is_first_expiry = expiry.is_some() && wait == settling;
+            if is_over || (wait >= dice.patience && !is_first_expiry) {
+                return Ok(ran);
+            }
+
+            wait = match expiry {
+                Some(expiry) => expiry - self.ends_at + settling,
+                None => (wait + (wait / 2).max(dice.span / 4)).min(dice.patience),
+            };
+            if self.has_crashed {
+                let asked_at = (self.ends_at + wait).saturating_sub(settling).max(now + 1);
+                let rival = self.draw_rival(runs, dice);
+                add_call(runs, &mut self.plan, rival, asked_at);
+            }
+        }
+    }
+
+    /// Returns the last tenure of the holder, unless that was over before the attack.
+    fn last_tenure(&self, ran: &Ran) -> Option<Tenure> {
+        let last = ran.facts.tenures().iter().rfind(|tenure| tenure.holder == self.holder)?;
+        last.to.is_none_or(|to| to >= self.begins_at).then_some(*last)
+    }
+
+    /// Lets other nodes call after the faults, at some time of the hold, and just before its `end`.
+    fn add_rivals(&mut self, runs: &Runs<'_>, end: u64, dice: &mut Dice<'_>) {
+        let settling = SETTLING_DELAYS * runs.model().delay_ticks;
+        let length = end.saturating_sub(self.ends_at);
+        let mut times = vec![self.ends_at, self.ends_at + dice.below(length)];
+        // Not each call asks for the key, and not each node is a client.
+        for _ in 0..3 {
+            let longest_lead = dice.random.pick(&[settling, length / 10]);
+            times.push(end.saturating_sub(1 + dice.below(longest_lead)));
+        }
+
+        for at in times {
+            // A rival that comes too early may get the key in an orderly way, or give up.
+            if dice.random.chance(6) {
+                let rival = self.draw_rival(runs, dice);
+                add_call(runs, &mut self.plan, rival, at.max(self.begins_at));
+            }
+        }
+    }
+
+    fn draw_rival(&self, runs: &Runs<'_>, dice: &mut Dice<'_>) -> Process {
+        let others = Vec::from_iter(runs.instance.group.others(self.holder));
+        if others.is_empty() { self.holder } else { dice.random.pick(&others) }
+    }
+}
+
+fn is_crash(fault: &FaultEvent) -> bool {
+    matches!(fault, FaultEvent::Crash { .. })
+}
+
+/// Returns true if a search may let this node crash and restart.
+pub(super) fn may_restart(runs: &Runs<'_>, who: Process) -> bool {
+    let model = runs.model();
+    model.restarts && model.roles.may_restart(who) && !runs.scripts(is_crash)
+}
+
+/// Returns true if a search may let a node crash for good.
+pub(super) fn may_stay_down(runs: &Runs<'_>) -> bool {
+    let model = runs.model();
+    model.faults == Faults::Crash && model.faulty_max > 0 && !runs.scripts(is_crash)
+}
+
+/// Returns a crash between two steps.
+pub(super) fn crash(process: Process) -> FaultEvent {
+    FaultEvent::Crash { process, within: None, lost_records: 0 }
+}
+
+/// Lets a node crash at some time, and restart after an `outage`.
+pub(super) fn restart(plan: &mut RunPlan, process: Process, at: u64, outage: u64) {
+    plan.fault_events.extend([(at, crash(process)), (at + outage, FaultEvent::Restart { process })]);
+    plan.sort();
+}
+
+/// Heals all links that would stay cut.
+pub(super) fn heal(plan: &mut RunPlan, at: u64) {
+    let cuts = plan.lasting_cuts().map(|(from, to)| (from.clone(), to.clone()));
+    for (from, to) in Vec::from_iter(cuts) {
+        plan.fault_events.push((at, FaultEvent::Heal { from, to }));
+    }
+    plan.sort();
+}
