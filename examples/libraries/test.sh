@@ -45,7 +45,7 @@ part_install() {
     npm --prefix "$CARGO_TARGET_DIR" install --silent --ignore-scripts --no-audit --no-fund --legacy-peer-deps
     local debian="$tools/raft/usr" library
     go_with_debian build -o "$CARGO_TARGET_DIR/release/etcd-raft-node" quorate/etcd-raft
-    for library in hashicorp-raft memberlist serf; do
+    for library in hashicorp-raft memberlist serf client-go; do
         go_with_debian run quorate/overlay build -o "$CARGO_TARGET_DIR/release/$library-node" "quorate/$library"
     done
     cc -O2 -Wall -Werror -I"$debian/include" c/cowsql_raft.c "$debian"/lib/*/libraft.a \
@@ -132,6 +132,15 @@ part_locks() {
     expect no-violation check --node "$kubernetes" --timing synchronous --guided 30
 }
 
+# Two candidates lead with the usual settings, also if all times are longer. A lease of 18 s is safe.
+part_client_go() {
+    local two='violated: mutual-exclusion' seed=(--seed "${SOAK_SEED:-1}")
+    expect "$two" check --node client-go-node "${seed[@]}"
+    expect "$two" check --node 'client-go-node -release' "${seed[@]}"
+    expect "$two" check --node 'client-go-node -lease 100s -renew 90s -retry 20s -timeout 45s' "${seed[@]}"
+    expect no-violation check --node 'client-go-node -lease 18s' "${seed[@]}"
+}
+
 part_others() {
     for adapter in {noraft,simple-raft,openraft}-node 'node javascript/tinyraft-node.js'; do
         expect no-violation check --node "$adapter" --require agreement --guided 5
@@ -160,7 +169,7 @@ part_gaggle() {
 
 shift
 (($#)) || set -- install violations members missed traitors gossip locks others election pysyncobj gaggle \
-    hashicorp coverage membership older_go
+    hashicorp coverage membership older_go client_go
 for part in "$@"; do
     "part_$part"
 done

@@ -71,6 +71,13 @@ crashes=()
 for _ in {1..200}; do crashes+=('!call wait 1' '!boot 0 2 -'); done
 expect 'now goroutines 2' give "${crashes[@]}" '!call wake 2' '!boot 0 2 -' 'call count 3'
 
+# A global variable may keep the channels and conditions of a crashed node alive. The garbage collector
+# once followed their waiters into freed stacks, and a signal woke the goroutines of another node.
+reboots=()
+for _ in {1..300}; do reboots+=('!timer at/1000.000' '!boot 0 2 -'); done
+as=registry GOGC=1 expect 'now signalled p0|timer at/1000.000 1000' give "${reboots[@]}" 'call broadcast 1'
+GOGC=1 expect 'no-violation*' "$quorate" check --node "$node registry" --guided 2
+
 # A pool passes no timer from one node to another.
 expect 'now pooled 2000|timer *' give '!call pool 1' '!boot 0 2 -' 'call pool 2'
 
@@ -195,6 +202,15 @@ check_repair() {
 }
 check_repair agreement counter counter-locked
 check_repair mutual-exclusion lease-late lease
+
+# An exit is a panic, unless the adapter says that it is meant.
+expect 'violated: no-panic*set MayExit: true*' "$quorate" check --node "$node controller" --guided 3
+for variant in exits stops; do
+    expect 'no-violation*mutual-exclusion*' "$quorate" check --node "$node controller-$variant" --guided 3
+done
+
+# A dial fails if the other node is down, so a health check by connecting sees that.
+expect 'no-violation*converges*' "$quorate" check --node "$node prober" --guided 10
 
 # A stream keeps its bytes in order, although its messages are lost, repeated and reordered.
 expect 'no-violation*keys `echo`*' "$quorate" check --node "$node echo" --guided 5 -v
