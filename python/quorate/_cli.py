@@ -62,12 +62,9 @@ def _load(reference: str, name: str, arguments: list[str]) -> Subject:
     with _time_limit(file):
         subject = Subject(load(file, class_name or None), name, is_check=is_check)
 
-    # The engines write certificates and interim proofs before the subject sees their verdict.
-    sources = subject.inspection.sources
+    # The engines write a certificate before the subject sees their verdict.
     if arguments[:1] == ["prove"] or "--certificate" in words:
-        sources.require_for_certificate()
-    if is_check and sources.has_gap():
-        os.environ["QUORATE_PROGRESS"] = "off"
+        subject.inspection.sources.require_for_certificate()
     return subject
 
 
