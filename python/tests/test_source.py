@@ -385,12 +385,15 @@ def test_a_checkpoint_notices_an_edit_of_a_module_that_has_no_text(save, tmp_pat
         q.check(cls, **options)
 
 
-def without_source(name):
-    """Returns a program that gives a class of the reference to `exec`."""
+def from_reference(name):
+    """Returns a program that defines a class of the reference."""
     blocks = python_blocks(ROOT / "docs" / "reference" / "python-classes.md")
     block = next(block for block in blocks if f"class {name}(" in block)
-    statements = block.partition("\nassert")[0]
-    return f"import quorate as q\nexec({statements!r})"
+    return "import quorate as q\n" + block.partition("\nassert")[0]
+
+
+def without_source(name):
+    return f"exec({from_reference(name)!r})"
 
 
 def test_there_is_no_certificate_without_the_source(save, tmp_path):
@@ -408,10 +411,22 @@ def test_there_is_no_certificate_without_the_source(save, tmp_path):
 
 
 @pytest.mark.full_size
-def test_there_is_no_interim_proof_without_the_source(save, monkeypatch):
-    monkeypatch.delenv("QUORATE_PROGRESS")
-    refused = quorate("check", save(without_source("Paxos")), "--rounds", "any")
-    assert "there is no proof" in refused.stderr and "proved" not in refused.stderr
+def test_a_certificate_is_not_verified_without_the_source(save, tmp_path):
+    file, certificate = save(from_reference("Paxos")), tmp_path / "paxos.json"
+    options = ["--rounds", "any", "-n", 2, "-f", 0, "--require", "agreement"]
+    assert quorate("check", file, *options, "--certificate", certificate).returncode == 0
+
+    file.write_text(without_source("Paxos"))
+    refused = quorate("prove", "verify", certificate)
+    assert refused.returncode == 3 and "No certificate can be made or verified" in refused.stderr
+
+
+def test_a_counterexample_to_a_problem_says_that_it_proves_nothing(save):
+    file = save(without_source("FloodSet"))
+    command = ["check", file, "-n", 4, "-f", 2, "--rounds", 2]
+    shown = quorate(*command)
+    assert shown.returncode == 10 and "nothing is proved" in shown.stdout
+    assert "proved" not in quorate(*command, "-q").stdout
 
 
 def test_generated_methods_need_no_source(save):
