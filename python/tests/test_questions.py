@@ -94,7 +94,7 @@ def test_an_endless_handler_ends_the_command_with_its_event(loop, write):
 def test_a_file_that_never_finishes_loading_is_given_up(write, monkeypatch):
     monkeypatch.setattr(_cli, "LOADING_SECONDS", 0.1)
     with pytest.raises(q.ProtocolError, match="does not finish loading"):
-        _cli._load(str(write("while True: pass")), "endless")
+        _cli._load(str(write("while True: pass")), "endless", ["check"])
 
 
 def test_a_trace_is_replayed_with_a_file_that_has_moved(write, tmp_path):
