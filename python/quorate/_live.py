@@ -120,6 +120,8 @@ class _Loop(EventLoop):
     def time(self) -> Any:
         # `asyncio.timeout` adds its delay to one reading, and `call_at` subtracts the next one.
         caller = sys._getframe(1).f_globals.get("__name__", "")
+        if caller.startswith("asyncio."):
+            self.world.note_reading()
         if caller.startswith("asyncio.") or caller == EventLoop.__module__:
             return self.world.same_seconds(_virtual.MONOTONIC_START)
         return self.world.seconds(_virtual.MONOTONIC_START)
@@ -127,6 +129,7 @@ class _Loop(EventLoop):
     def call_later(self, delay: Any, callback: Any, *arguments: Any, context: Any = None) -> Any:  # type: ignore[override]
         # Its deadline is only for `when()`, so this is no reading for which a search tries values.
         self.now = self.world.last_seconds(_virtual.MONOTONIC_START)
+        self.world.note_reading()
         return super().call_later(delay, callback, *arguments, context=context)
 
     def add_timer(self, handle: asyncio.TimerHandle, delay: Any) -> None:
@@ -170,6 +173,12 @@ class _Loop(EventLoop):
 def _is_in(handle: asyncio.Handle, handles: list[asyncio.Handle]) -> bool:
     """Does what `in` does, but without `==`, which compares the deadlines of timers."""
     return any(other is handle for other in handles)
+
+
+def _without_start(effect: tuple[Any, ...]) -> tuple[Any, ...]:
+    """Removes the `TimerStart` of an effect, since a repetition joins the steps of a cascade."""
+    lengths = {"set_timer": 3, "set_timer_at": 3, "set_timer_between": 4}
+    return effect[: lengths.get(effect[0])]
 
 
 def _is_called_from(*names: str) -> bool:
@@ -593,7 +602,7 @@ class Live:
 
         if is_step and task.done():
             self._end_task(task)
-        self.effects += self.step.effects[effect_count:]
+        self.effects += map(_without_start, self.step.effects[effect_count:])
         if self.is_idle():
             self.is_spinning = False
             self._raise_unretrieved()

@@ -3,6 +3,9 @@
 The engines decide when a timer fires. They never let one overtake a shorter timer that was set no
 later. Timers with one deadline fire in any order, as `asyncio` documents. Their real deadlines are
 microseconds apart, so a busy loop may run other callbacks and take other events between them.
+
+With clocks, a process may pause within a step. A timer then starts at the reading of the clock from
+which its deadline is computed, and not at the end of its step.
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from typing import Any
 from ._awaitables import Awaitable
 from ._errors import Place
 from ._places import free_name, running_place, shown
-from ._surroundings import TICKS, Surroundings
+from ._surroundings import TICKS, Reading, Surroundings
 from ._timeline import Bound
 
 #: What the timers of `asyncio` are for, by the names of their callbacks. Reports show it.
@@ -42,6 +45,8 @@ class _Timer:
     #: The moment of the `Timeline` at which it was set, and the ticks that had passed since that.
     set_at: int
     elapsed: int
+    #: The reading of the clock from which it runs.
+    reading: Reading
     #: Its duration, or else its deadline as a `q.Instant`.
     ticks: int
     at: Any = None
@@ -51,6 +56,8 @@ class _Timer:
     is_running: bool = False
     #: By how much the engines' timer is longer, so that it fires after those that were set earlier.
     extra_ticks: int = 0
+    #: Whether a pause may have come between its start and that of a timer which has fired.
+    may_start_late: bool = False
 
 
 def _is_tie(first: _Timer, second: _Timer) -> bool:
@@ -107,7 +114,10 @@ class Timers:
                 elapsed, ticks = other.elapsed, other.ticks
 
         name = self._name(kind, place)
-        self._timers.append(_Timer(handle, name, kind, now, elapsed, ticks, is_of_loop=True))
+        reading = self._world.latest_reading
+        self._timers.append(
+            _Timer(handle, name, kind, now, elapsed, reading, ticks, is_of_loop=True)
+        )
         self._note_line(place)
 
     def add_own(self, awaited: Awaitable, callback: Callable[[], Any]) -> Any:
@@ -122,7 +132,9 @@ class Timers:
         name = self._name(kind, awaited.place)
         now, elapsed = self._world.timeline.now, self._world.ticks_since_event()
         ticks = round((awaited.ms or 0) * 1000)
-        self._timers.append(_Timer(handle, name, kind, now, elapsed, ticks, awaited.at))
+        self._world.note_reading()
+        reading = self._world.latest_reading
+        self._timers.append(_Timer(handle, name, kind, now, elapsed, reading, ticks, awaited.at))
         self._note_line(awaited.place)
         return handle
 
@@ -153,6 +165,11 @@ class Timers:
         if timer.at is None:
             timeline.add(Bound(timer.set_at, timeline.now, -timer.elapsed - timer.ticks - 1))
 
+        # The timeline has one moment for a whole event, so it knows of no pause within one.
+        for other in self._timers if self._world.may_pause else ():
+            if other.set_at == timer.set_at and other.reading.number > timer.reading.number:
+                other.may_start_late = True
+
         # The engines only compare durations, so they let two sleeps of 1 s and 9.5 s overtake a
         # timer of 10 s. A real loop would first run that timer.
         overdue = [other for other in self._timers if self._is_due_before(other, timer)]
@@ -160,7 +177,8 @@ class Timers:
 
         # An idle loop usually runs all timers of one deadline in one turn. A search could reach
         # that run by overlaps, but their bound would soon leave it out.
-        equals = [other for other in self._timers if other.is_running and _is_tie(other, timer)]
+        running = [other for other in self._timers if other.is_running]
+        equals = [other for other in running if _is_tie(other, timer) and not other.may_start_late]
         if not (equals and is_first and self._world.step.pick("any_of", (True, False))):
             equals = []
 
@@ -171,6 +189,9 @@ class Timers:
         """Returns true if one timer of `asyncio` surely has an earlier deadline than another."""
         if not (first.is_of_loop and second.is_of_loop) or self._world.has_engine_clock:
             return False
+        if first.may_start_late:
+            return first.reading.number <= second.reading.number and first.ticks < second.ticks
+
         # The readings of the clock within an event must not set two equal deadlines apart.
         lead = second.ticks - first.ticks + min(second.elapsed - first.elapsed, 0)
         return self._world.is_sure(Bound(first.set_at, second.set_at, lead - 1))
@@ -184,7 +205,8 @@ class Timers:
         A cascade takes no time, so it holds its new timers back until it has ended. Each name of
         `prompt` gets a timer of no duration.
         """
-        name_of = self._world.step.timer_name
+        step = self._world.step
+        name_of = step.timer_name
         effects: list[tuple[Any, ...]] = []
         for timer in self._timers:
             if timer.is_running or not has_new_timers:
@@ -197,15 +219,21 @@ class Timers:
                     lag = other.extra_ticks + (other.set_at != timer.set_at)
                     timer.extra_ticks = max(timer.extra_ticks, lag)
             timer.is_running = True
+
+            # A timer that was held back starts before all that this step has done.
+            start = timer.reading.start
+            if timer.reading.step is not step:
+                start = (0,) * len(start)
             if timer.at is None or timer.at == -math.inf:
-                effects.append(("set_timer", name_of(timer.name), timer.ticks + timer.extra_ticks))
+                ticks = timer.ticks + timer.extra_ticks
+                effects.append(("set_timer", name_of(timer.name), ticks, *start))
             else:
-                effects.append(("set_timer_at", name_of(timer.name), timer.at))
+                effects.append(("set_timer_at", name_of(timer.name), timer.at, *start))
 
         wanted = {timer.name for timer in self._timers if timer.is_running}
         for name in prompt:
             wanted.add(name)
-            effects.append(("set_timer", name_of(name), 0))
+            effects.append(("set_timer", name_of(name), 0, *step.timer_start()))
 
         effects += [("cancel_timer", name_of(name)) for name in sorted(self._published - wanted)]
         self._published = wanted

@@ -110,8 +110,9 @@ class Waits:
                 future.set_exception(TimeoutError())
 
         self._world.counts.count_wait(awaited.place)
-        numbers = self._send_calls(awaited, _Calls(awaited, future))
+        # As in `asyncio`, a timeout starts before the calls that it limits.
         timer = self._timers.add_own(awaited, expire)
+        numbers = self._send_calls(awaited, _Calls(awaited, future))
         try:
             if kind == "until":
                 holds = functools.partial(self._holds, awaited)

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple, NoReturn
 
 from . import _virtual
-from ._api import Step
+from ._api import Step, TimerStart
 from ._errors import NeedsNumbers, ProtocolError
 from ._handlers import Handlers
 from ._instants import reading_of, suspend
@@ -55,6 +55,15 @@ class Numbers(NamedTuple):
     draws_of_times: list[set[int]]
 
 
+class Reading(NamedTuple):
+    """The point at which code has read its clock, or set a timer. A pause may come beside it."""
+
+    #: It is larger than that of each earlier reading of the process.
+    number: int
+    step: Step
+    start: TimerStart
+
+
 class Surroundings(_virtual.World):
     """What one process gets from `time`, `random` and `uuid`, from one boot on."""
 
@@ -88,6 +97,9 @@ class Surroundings(_virtual.World):
         # Under synchrony a restart comes at a time that only the engines know.
         if has_booted or (restarts and self._is_timed):
             self.timeline.advance()
+        #: Whether the model has clocks, and so may have pauses within a step.
+        self.may_pause = handlers.has_clocks
+        self.latest_reading = Reading(0, step, step.timer_start())
         #: Whether code has got a `Time` in the place of a float.
         self.has_open_times = False
         #: The numbers that it repeats a run with, and what it collects for such a repetition.
@@ -150,7 +162,14 @@ class Surroundings(_virtual.World):
         if not self.step.is_in_condition:
             self.timeline.elapsed += 1
             self._read_ticks += 1
+            self.note_reading()
         return self.same_seconds(start)
+
+    def note_reading(self) -> None:
+        """Notes that code reads its clock, so that the next timer starts at this point."""
+        self.latest_reading = Reading(
+            self.latest_reading.number + 1, self.step, self.step.timer_start()
+        )
 
     def same_seconds(self, start: int) -> Any:
         """Reads the clock, which shows what it has shown last."""
