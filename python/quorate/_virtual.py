@@ -83,11 +83,18 @@ _OUTSIDE = {
 
 _AUDITED = frozenset([*_OUTSIDE, "open", "sqlite3.connect"])
 
+# No advice may hide a race, as a direct call in the place of a thread would.
 _ADVICE = {
-    "starts a thread": "A check cannot order threads, so call the function directly.",
+    "starts a thread": (
+        "A check cannot order threads. If no other task uses the data of the function, call it "
+        "directly, with await q.sleep() before and after it, so that other tasks run meanwhile."
+    ),
     "changes a real file": f"Keep the data in a q.durable attribute. Or: {_USE_SERVICE}",
     "changes what all processes share": "Do that before the check.",
-    "opens a database that all replays would share": "Leave out cache=shared.",
+    "opens a database that all replays would share": (
+        "Open one connection without cache=shared, in a function that you give to q.role, and let "
+        "all its users call that role."
+    ),
     "opens a database with the real clock": "Call sqlite3.connect.",
 }
 
@@ -189,7 +196,7 @@ def entered(world: World) -> Iterator[None]:
 
 @contextlib.contextmanager
 def unobserved() -> Iterator[None]:
-    """Gives one fixed time, and one value for each id, to a block that needs them only for a log."""
+    """Gives a fixed time, and one value for each id, to a block that needs them only for a log."""
     outer = _here.is_unobserved
     _here.is_unobserved = True
     try:

@@ -359,3 +359,39 @@ def test_two_runs_of_one_action_never_overlap(wait, overlaps, write):
     flusher = load(str(write(source)), "Flusher")
     assert q.check(flusher, require="twice").proved
     assert q.check(flusher, require="once").violated == ["once"]
+
+
+# Work of unknown length.
+
+
+def test_only_a_sleep_without_a_duration_can_outlast_a_longer_timeout(assert_outcomes):
+    body = """
+        try:
+            async with asyncio.timeout(2):
+                await {}
+        except TimeoutError:
+            return "late"
+        """
+    assert_outcomes(body.format("asyncio.sleep(1)"), [None])
+    assert_outcomes(body.format("q.sleep()"), [None, "late"])
+
+
+def test_the_advice_on_a_thread_keeps_the_race_around_it(program):
+    body = """
+        totals = [0]
+        async def add():
+            totals[0] = await to_thread(sum, [totals[0], 1])
+        await asyncio.gather(add(), add())
+        assert totals == [2]
+        """
+    with pytest.raises(q.ProtocolError, match=r"await q.sleep\(\) before and after it"):
+        q.check(program(body, SAFE, "from asyncio import to_thread"))
+
+    advised = """
+        async def to_thread(function, argument):
+            await q.sleep()
+            result = function(argument)
+            await q.sleep()
+            return result
+        """
+    assert q.check(program(body, SAFE, advised)).violated == ["no-exception"]
