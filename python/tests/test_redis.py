@@ -84,6 +84,21 @@ class Adder(Client, n=2, f=0):
 
 
 def test_watch_belongs_to_one_connection():
+    class Watcher(Client):
+        async def on_input(self):
+            client = patient(self.server)
+            async with client.pipeline() as pipeline:
+                await pipeline.watch("count")
+                await client.set("count", 1)
+                pipeline.multi()
+                await pipeline.set("count", 2).execute()
+
+    verdict = q.check(Watcher)
+    assert verdict.violated == ["no-exception"] and "WatchError" in str(verdict)
+
+
+@pytest.mark.full_size
+def test_watch_prevents_a_lost_update():
     assert q.check(Adder).proved
     assert q.check(Adder, set={"watches": False}).violated == ["no-lost-update"]
 
@@ -108,20 +123,21 @@ def test_replies_and_errors_are_those_of_redis_py(protocol):
     assert q.check(Reader).proved
 
 
-def test_another_client_can_come_between_the_commands_of_a_pipeline_without_a_transaction():
+@pytest.mark.parametrize("is_atomic", [False, pytest.param(True, marks=pytest.mark.full_size)])
+def test_only_a_transaction_keeps_other_clients_out_of_a_pipeline(is_atomic):
     class Counter(Client, n=2, f=0):
-        is_atomic, has_gap = q.parameter(False), False
+        has_gap = False
 
         async def on_input(self):
-            pipeline = patient(self.server).pipeline(transaction=self.is_atomic)
+            pipeline = patient(self.server).pipeline(transaction=is_atomic)
             first, second = await pipeline.incr("a").incr("a").execute()
             self.has_gap = second != first + 1
 
         def invariant_no_gap(self):
             assert not self.has_gap
 
-    assert q.check(Counter).violated == ["no-gap"]
-    assert q.check(Counter, set={"is_atomic": True}).proved
+    verdict = q.check(Counter)
+    assert verdict.proved if is_atomic else verdict.violated == ["no-gap"], verdict
 
 
 MISTAKES = {

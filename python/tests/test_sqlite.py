@@ -1,5 +1,6 @@
 """SQLite as the stand-in for a database: no transaction counts before it is committed."""
 
+import contextlib
 import sqlite3
 
 import pytest
@@ -138,3 +139,84 @@ def test_each_role_that_has_opened_a_database_is_known_after_the_search():
     assert subject.sqlite_roles() == []
     ask("check", subject, {})
     assert subject.sqlite_roles() == ["bare", "db", "lazy"]
+
+
+#: Designs that fail on PostgreSQL: the tables, and a statement that only one caller may win.
+RACES = {
+    "a booking in one statement": (
+        "create table seats (owner)",
+        "insert into seats select 1 where not exists (select * from seats) returning 1",
+    ),
+    "a claim by a subquery": (
+        "create table jobs (id, owner); insert into jobs values (1, null)",
+        "update jobs set owner = 1 where id = (select id from jobs where owner is null) "
+        "returning id",
+    ),
+}
+
+
+def assert_conditional(verdict):
+    assert verdict.outcome == "proved" and not verdict.proved, verdict
+    assert "serializable" in str(verdict).splitlines()[0]
+
+
+@pytest.mark.parametrize("name", RACES)
+def test_the_advice_of_a_refusal_leads_only_to_a_conditional_proof(name):
+    tables, statement = RACES[name]
+
+    class Caller(q.Protocol, n=2, f=0):
+        db, links, has_won = q.role(database(tables)), "reliable", False
+
+        async def on_input(self):
+            self.has_won = bool(await self.db.execute(statement))
+
+        @staticmethod
+        def invariant_one_winner(processes):
+            assert sum(process.has_won for process in processes) <= 1
+
+    class Advised(Caller):
+        db = q.role(database(tables, isolation_level=None))
+
+    with pytest.raises(q.ProtocolError, match="isolation_level=None"):
+        q.check(Caller)
+    assert_conditional(q.check(Advised))
+
+
+def test_a_transaction_that_survives_a_failed_statement_gets_only_a_conditional_proof():
+    # PostgreSQL rolls all of it back, and its commit says nothing.
+    tables = "create table orders (id); create table customers (id primary key)"
+
+    class Confirmer(q.Protocol, n=1, f=0):
+        db, links = q.role(database(tables, isolation_level=None)), "reliable"
+        is_confirmed = False
+
+        async def on_input(self):
+            await self.db.execute("begin")
+            await self.db.execute("insert into orders values (1)")
+            with contextlib.suppress(sqlite3.IntegrityError):
+                await self.db.execute("insert into customers values (7), (7)")
+            await self.db.commit()
+            self.is_confirmed = True
+
+        def invariant_stored(self, db):
+            assert not self.is_confirmed or db.execute("select * from orders").fetchall()
+
+    assert_conditional(q.check(Confirmer))
+
+
+def test_a_reader_cannot_follow_the_ids_of_an_open_transaction():
+    # On PostgreSQL, a later id can be committed first, and the reader then skips the earlier one.
+    class Writer(q.Protocol):
+        async def on_input(self):
+            await self.db.execute("insert into events default values")
+            await self.db.commit()
+
+    class Reader(q.Protocol, n=1, f=0):
+        db = q.role(database("create table events (id integer primary key)"))
+        writer, links = q.role(Writer), "reliable"
+
+        async def on_input(self):
+            assert await self.db.execute("select id from events") in ([], [(1,)])
+
+    with pytest.raises(q.ProtocolError, match="select id.*has left a transaction open"):
+        q.check(Reader)
