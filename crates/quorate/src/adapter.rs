@@ -364,8 +364,7 @@ impl Adapter {
             statistics.add(&evidence.statistics);
         }
 
-        let judges_progress = NetworkRunner::new(asked)?.judges_progress();
-        let mut notes = notes(asked, &coverage, judges_progress, is_clean.then_some(audited_steps));
+        let mut notes = notes(asked, &coverage, is_clean.then_some(audited_steps));
         // A step may also panic beyond the bounds, in a traitor, or while a run is being minimised.
         let reports_panic = violated(&ledger).any(|required| is_no_panic(required.name));
         if !reports_panic && let Some((steps, first)) = coverage.panics.clone() {
@@ -502,8 +501,8 @@ fn catalogue(
     (Catalogue::from_iter([entry]), name)
 }
 
-/// Validates a question about a library, and returns its experiment. Only a check that
-/// can end the faults of its runs has calls without a limit, and judges liveness that is not named.
+/// Validates a question about a library, and returns its experiment. Only a check that can end the
+/// faults of its runs has calls without a limit, and judges liveness that is not named.
 fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experiment> {
     // For a library, partial synchrony means that clocks keep step while messages may be late.
     if question.model.timing == Some(Timing::Partial) {
@@ -521,6 +520,11 @@ fn experiment(session: &Arc<Session>, mut question: Question) -> Result<Experime
     check_model(&asked, session)?;
 
     if can_judge_liveness(&asked) && question.subject.require.is_empty() {
+        // No boot shows that a library is a lock. If only the search showed it, the whole search
+        // would have to be repeated with progress.
+        if session.reads_clock() && !usual_liveness(session, &asked).progress {
+            NetworkRunner::new(&asked)?.wait_for_first_hold();
+        }
         return resolve(&question, usual_liveness(session, &asked));
     }
 
@@ -757,7 +761,7 @@ fn check_schedules(asked: &Experiment, session: &Session) -> Result<()> {
 
 /// Returns the notes that say what a verdict rests on. A verdict without a violation rests on an
 /// audit, whose number of steps is `audited`. For a violation, `audited` is `None`.
-fn notes(asked: &Experiment, coverage: &Coverage, judges_progress: bool, audited: Option<u64>) -> Vec<Note> {
+fn notes(asked: &Experiment, coverage: &Coverage, audited: Option<u64>) -> Vec<Note> {
     let mut notes = Vec::new();
     if audited.is_none() && has_worse_links(asked) {
         notes.push(Note::WorseLinks);
@@ -780,7 +784,7 @@ fn notes(asked: &Experiment, coverage: &Coverage, judges_progress: bool, audited
         }
 
         let promises = &asked.descriptor.promises;
-        notes.extend(unexercised(coverage, judges_progress));
+        notes.extend(unexercised(coverage, promises.contains(&Facts::PROGRESS)));
         let judges_views = promises.contains(&Facts::CONVERGES);
         if judges_views && coverage.changing_facts > 0 && !coverage.has_views {
             notes.push(Note::NoViews);
@@ -868,7 +872,7 @@ fn notes_on_time(
         return Ok(notes);
     }
 
-    let judges_liveness = runner.judges_progress() || config.judged.converges;
+    let judges_liveness = config.judged.has_liveness();
     if judges_liveness && asked.task.is_check() {
         notes.push(Note::Recovered {
             runs: statistics.recoveries,
@@ -881,11 +885,10 @@ fn notes_on_time(
     // A user who names no requirement may expect that all are judged.
     let expects_all = asked.question.subject.require.is_empty() && asked.task != Task::Run;
     let is_lock = session.holds_keys();
-    let has_log = session.has_calls() && config.names_members(asked.group.n);
-    let has_liveness = is_lock || has_log || usual_liveness(session, asked).converges;
+    let has_liveness = is_lock || usual_liveness(session, asked).has_liveness();
     if expects_all && has_liveness && !can_judge_liveness(asked) {
         notes.push(Note::LivenessLeftOut);
-    } else if expects_all && is_lock && !runner.judges_progress() {
+    } else if expects_all && is_lock && !config.judged.progress {
         notes.push(Note::LockMayWedge);
     }
 
@@ -897,7 +900,12 @@ fn notes_on_time(
 
 /// Weakens each finding that the adapter's lines cannot support. The engines see only that no
 /// requirement has failed, which is also so if the adapter has never stated anything to compare.
-fn withdraw_unsupported(session: &Session, coverage: &Coverage, statistics: &Statistics, evidence: &mut Evidence) {
+fn withdraw_unsupported(
+    session: &Session,
+    coverage: &Coverage,
+    statistics: &Statistics,
+    evidence: &mut Evidence,
+) {
     let is_single_run = evidence.experiment.task == Task::Run;
     let [recoveries_all_up, recoveries_some_down] = statistics.recoveries;
     let recoveries = recoveries_all_up + recoveries_some_down;

@@ -719,7 +719,12 @@ pub(crate) fn except_for(names: &[&str]) -> String {
 }
 
 /// Says in how many runs a library made progress again after its faults had ended.
-fn recoveries([all_up, some_down]: [u64; 2], unfinished: u64, knows_members: bool, seconds: u64) -> String {
+fn recoveries(
+    [all_up, some_down]: [u64; 2],
+    unfinished: u64,
+    knows_members: bool,
+    seconds: u64,
+) -> String {
     let mut text = format!(
         "After its faults, the cluster recovered in {} with all nodes up, and in {} with some down",
         count(all_up, "run"),

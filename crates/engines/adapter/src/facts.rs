@@ -237,7 +237,7 @@ impl Facts {
     }
 
     /// Returns true if progress means that a node takes a key, and not that it applies commands.
-    pub fn is_lock(&self) -> bool {
+    fn is_lock(&self) -> bool {
         self.lacks_calls || (self.all_members.is_empty() && !self.holds.tenures.is_empty())
     }
 
@@ -388,6 +388,10 @@ impl Facts {
             Some((who, lagging)) => {
                 let names = or(&lagging);
                 (lagging, format!("new commands are applied at {who}, but never at {names}"))
+            }
+            // A run in which no key was ever taken does not show whether the library is a lock.
+            None if self.all_members.is_empty() && self.holds.has_clocks() => {
+                (Vec::new(), "no node takes a key or applies a new command".into())
             }
             None => (Vec::new(), "no node applies a new command".into()),
         };

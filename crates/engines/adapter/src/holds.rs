@@ -117,7 +117,8 @@ impl Holds {
         let tenure = match self.open.get(&(key.clone(), who)) {
             Some(prolonged) => prolonged.tenure,
             None => {
-                let new = Tenure { holder: who, from: at, to: None, expiry: None, has_crashed: false };
+                let new =
+                    Tenure { holder: who, from: at, to: None, expiry: None, has_crashed: false };
                 self.tenures.push(new);
                 self.tenures.len() as u32 - 1
             }
@@ -148,6 +149,11 @@ impl Holds {
     /// later. A hold that only outlives that time shows no progress.
     pub(crate) fn is_in_use_since(&self, since: u64) -> bool {
         !self.open.is_empty() || self.last_taken.as_ref().is_some_and(|(_, at)| *at >= since)
+    }
+
+    /// Returns true if the nodes read clocks, without which they cannot hold keys.
+    pub(crate) fn has_clocks(&self) -> bool {
+        !self.readings.is_empty()
     }
 
     fn expiry(&self, who: Process, until: Option<Time>) -> Option<u64> {

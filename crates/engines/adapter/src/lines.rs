@@ -252,7 +252,18 @@ pub(crate) struct Status {
 impl Status {
     /// Returns true if the two differ at most in their timers.
     pub(crate) fn is_same_but_for_timers(&self, other: &Self) -> bool {
-        let Self { timers: _, alarms: _, holds, tasks, disk, unsynced, round, members, now, has_exited } = self;
+        let Self {
+            timers: _,
+            alarms: _,
+            holds,
+            tasks,
+            disk,
+            unsynced,
+            round,
+            members,
+            now,
+            has_exited,
+        } = self;
         (holds, tasks, disk, unsynced) == (&other.holds, &other.tasks, &other.disk, &other.unsynced)
             && (round, members, now, has_exited)
                 == (&other.round, &other.members, &other.now, &other.has_exited)
@@ -379,7 +390,8 @@ impl Answer {
 
 /// Writes an answer again, without its `state`, and with its lines in a fixed order.
 pub(crate) fn written(status: &Status, effects: &Effects) -> String {
-    let Status { timers, alarms, holds, tasks, disk, unsynced, round, members, now, has_exited } = status;
+    let Status { timers, alarms, holds, tasks, disk, unsynced, round, members, now, has_exited } =
+        status;
     let mut lines = Vec::from_iter(effects.panic.iter().map(|text| format!("panic {text}")));
     lines.extend(effects.sends.iter().map(|(to, text)| format!("send {} {text}", to.0)));
     lines.extend(effects.facts.iter().filter_map(|fact| match fact {

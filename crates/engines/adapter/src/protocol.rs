@@ -34,8 +34,8 @@ const PROBED_KINDS_MAX: usize = 64;
 const TWIN_IDS: u32 = 1_000;
 
 /// The seconds that a library has to recover after its faults, unless the parameter `recovery` says
-/// otherwise. It must be longer than the usual dampings and leases, of which a library that compares
-/// times shows no timer.
+/// otherwise. It must be longer than the usual dampings and leases, because a library that only
+/// compares times shows no timer for them.
 const RECOVERY_SECONDS: u64 = 120;
 
 /// The largest value of that parameter, which is a day.
@@ -78,7 +78,12 @@ impl Config {
             calls: named.unwrap_or_else(|| Ok(known.clone()))?,
             calls_each: setup.number("each", CALLS_MAX.into(), 0, CALLS_MAX.into())? as u32,
             last_round: setup.number("rounds", u32::MAX.into(), 1, u32::MAX.into())? as u32,
-            recovery_seconds: setup.number("recovery", RECOVERY_SECONDS, 1, RECOVERY_SECONDS_MAX)?,
+            recovery_seconds: setup.number(
+                "recovery",
+                RECOVERY_SECONDS,
+                1,
+                RECOVERY_SECONDS_MAX,
+            )?,
             joiners,
             judged,
         })
@@ -104,20 +109,6 @@ impl Config {
     /// Returns true if the adapter names the members of a group of `n`.
     pub fn names_members(&self, n: u16) -> bool {
         self.session.names_members(n - self.joiners)
-    }
-
-    /// Returns true if progress is judged in a group of `n`, and the answers so far give it a
-    /// meaning. A lock without a lease is stuck once its holder has crashed, and is meant to be. So
-    /// unless progress `is_named` in the question, it is demanded only of a lock whose holds name
-    /// their end, or whose nodes take it without a call, as in an election.
-    pub fn judges_progress(&self, n: u16, is_named: bool) -> bool {
-        let session = &self.session;
-        let is_meant = if session.has_calls() {
-            is_named || self.names_members(n) || !session.durations().holds.is_empty()
-        } else {
-            is_named || session.holds_keys()
-        };
-        self.judged.progress && is_meant
     }
 
     /// Returns the seconds that the library has at least to recover after its faults.
@@ -159,7 +150,14 @@ impl Config {
     }
 
     fn key(&self) -> impl Eq + Hash + Debug {
-        (&self.calls, self.calls_each, self.joiners, self.last_round, self.recovery_seconds, self.judged)
+        (
+            &self.calls,
+            self.calls_each,
+            self.joiners,
+            self.last_round,
+            self.recovery_seconds,
+            self.judged,
+        )
     }
 }
 
@@ -554,7 +552,8 @@ impl Protocol for Member {
         let mut requirements = Vec::from_iter(config.judged.requirements(reads_clock).cloned());
         for requirement in &mut requirements {
             if reads_clock && requirement.name == Facts::PROGRESS {
-                requirement.text = "once faults end, a lock is taken again, or commands are applied";
+                requirement.text =
+                    "once faults end, a lock is taken again, or commands are applied";
             }
         }
         requirements

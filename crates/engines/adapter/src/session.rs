@@ -208,13 +208,17 @@ impl Session {
     }
 
     /// Returns the liveness that the adapter asks for, by the first boot of p0 among `n` members or
-    /// by any answer so far: progress if it names the members or may hold keys, and convergence if
-    /// it states a fact that may change. Panics count too.
+    /// by any answer so far: progress if it names the members or has a lease, and convergence if it
+    /// states a fact that may change. Panics count too.
     pub fn usual_liveness(&self, n: u16) -> Judged {
         let status = self.first_status(Process(0), n);
         let coverage = self.coverage(u32::MAX);
+        // A lock without a lease stays taken once its holder has crashed, and is meant to. A key
+        // that nodes take without a call is that of an election, which must go on.
+        let has_lease =
+            self.holds_keys() && (!self.has_calls() || !self.durations().holds.is_empty());
         Judged {
-            progress: self.reads_clock() || (self.has_calls() && self.names_members(n)),
+            progress: has_lease || (self.has_calls() && self.names_members(n)),
             converges: !status.now.is_empty() || coverage.changing_facts > 0,
             panics: true,
         }

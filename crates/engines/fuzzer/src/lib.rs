@@ -34,8 +34,8 @@ mod walk;
 
 pub use follow::{Followed, NamedEvent};
 pub use job::{AFTER_FAULTS, Clients, Finding, FoundBy, Job, JobResult, MINIMISE_WORK, Method};
-pub use random::Random;
 pub use quorate_checker::network::STEP_TICKS;
+pub use random::Random;
 pub use recovery::{DELAYS_PER_TIMER, RECOVERY_DURATIONS};
 pub use run::PREFIX_EVENTS;
 

@@ -209,7 +209,8 @@ impl NetworkRunner<'_> {
         // The fuzzer knows no clocks.
         if experiment.capabilities.has_opaque_states() && experiment.clocks().is_some() {
             let steps = work.count_of(ADAPTER_STEP);
-            let searched = self.search_library_with_clocks(options.method, random, steps, &is_stopped);
+            let searched =
+                self.search_library_with_clocks(options.method, random, steps, &is_stopped);
             evidence.work = ADAPTER_STEP.times(searched.steps);
             evidence.statistics = searched.statistics;
             match searched.violation {

@@ -13,7 +13,7 @@
 //! - A run's *plan* (`RunPlan`) determines it for the simulator: its seed, requests, faults and
 //!   delays.
 
-use quorate_adapter::{Config, Facts};
+use quorate_adapter::Config;
 use quorate_fuzzer::{Followed, NamedEvent};
 use quorate_kernel::Process;
 use quorate_simulator::RunPlan;
@@ -22,13 +22,6 @@ use quorate_trace::{Event, EventKind, Outcome, Trace};
 use crate::engine::NetworkRunner;
 
 impl NetworkRunner<'_> {
-    /// Returns true if the runs of a library whose faults end must show progress.
-    pub(crate) fn judges_progress(&self) -> bool {
-        let named = &self.experiment.question.subject.require;
-        let is_named = named.iter().any(|name| name == Facts::PROGRESS);
-        self.instance.config.get::<Config>().judges_progress(self.instance.group.n, is_named)
-    }
-
     /// Makes a run of a library with the events of a trace, as far as they can happen. Also
     /// returns the number of those events. If the trace violates liveness, only the events before
     /// the end of its faults are followed, and the group then gets its time to recover.

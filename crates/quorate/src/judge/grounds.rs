@@ -219,7 +219,8 @@ impl<'e> Grounds<'_, 'e> {
         self.inconclusive(None)
     }
 
-    /// Returns the outcome of a requirement that stays open. Without a `reason`, the work has ended too early.
+    /// Returns the outcome of a requirement that stays open. Without a `reason`, the work has ended
+    /// too early.
     fn inconclusive(&self, reason: Option<OpenReason>) -> (Outcome, String) {
         let unfinished =
             if self.violations.is_empty() { OpenReason::Stopped } else { OpenReason::Preempted };

@@ -97,7 +97,9 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
         Outcome::Inconclusive
     } else {
         match weakest_outcome(asked, &judgments) {
-            Outcome::NoViolation if relevant.iter().any(|found| found.lacks_test()) => Outcome::NotTested,
+            Outcome::NoViolation if relevant.iter().any(|found| found.lacks_test()) => {
+                Outcome::NotTested
+            }
             weakest => weakest,
         }
     };

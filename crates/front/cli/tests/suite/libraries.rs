@@ -6,7 +6,7 @@ use quorate_seeds::size;
 use crate::program::{ProgramOutput, assert_rejected, run_args, split, temp_folder};
 
 /// Asks about an adapter in the folder `libraries`, which is named with its argument.
-fn ask(line: &str, adapter: &str) -> ProgramOutput {
+pub(crate) fn ask(line: &str, adapter: &str) -> ProgramOutput {
     let (file, flaw) = adapter.split_once(' ').unwrap_or((adapter, ""));
     let root = env!("CARGO_MANIFEST_DIR");
     let node = format!(
@@ -17,14 +17,14 @@ fn ask(line: &str, adapter: &str) -> ProgramOutput {
 }
 
 #[track_caller]
-fn assert_answer(output: &ProgramOutput, code: i32, start: &str, part: &str) {
+pub(crate) fn assert_answer(output: &ProgramOutput, code: i32, start: &str, part: &str) {
     let is_expected = output.out.starts_with(start) && output.out.contains(part);
     assert!(output.code == code && is_expected, "{output:#?}");
 }
 
 /// Asserts a violation of liveness, whose saved run fails again, and holds for the repair.
 #[track_caller]
-fn assert_stuck(requirement: &str, (adapter, repair): (&str, &str), shown: &str) {
+pub(crate) fn assert_stuck(requirement: &str, (adapter, repair): (&str, &str), shown: &str) {
     let folder = temp_folder(&adapter.replace(' ', "-"));
     let (file, start) = (folder.join("run.toml"), format!("violated: {requirement}"));
     let file = file.display();
@@ -162,6 +162,18 @@ fn right_crdts_raise_no_alarm() {
     assert_no_alarm(["crdt set", "crdt register"], 3);
 }
 
+/// The assumption that hides this bug was shown only with `-v`.
+#[test]
+#[ignore = "needs python3"]
+fn a_vote_that_is_sent_before_it_is_saved_is_found_or_named_as_assumed() {
+    assert_answer(&ask("check", "votes task"), 10, "violated: agreement", "leader/");
+
+    assert_answer(&ask("check --guided 2", "votes"), 0, "no-violation", "order of writes");
+    let without_restarts = ask("check --guided 2 --assume crash-stop -v", "votes");
+    assert_answer(&without_restarts, 0, "no-violation", "Assumed");
+    assert!(!without_restarts.out.contains("before it sends"), "{without_restarts:#?}");
+}
+
 #[test]
 #[ignore = "needs python3"]
 fn a_lease_that_counts_ticks_is_judged_with_clocks_that_keep_step() {
@@ -245,7 +257,7 @@ fn a_crash_ends_a_hold() {
 #[test]
 #[ignore = "needs python3"]
 fn what_random_runs_with_clocks_cannot_honour_is_refused() {
-    for options in ["--max-timeouts 1", "--require progress", "--faults byzantine"] {
+    for options in ["--max-timeouts 1", "--set recovery=0", "--faults byzantine"] {
         assert_rejected(&ask(&format!("check {options}"), "timed_lease right"), 2, options);
     }
     for options in ["--clocks drift=1%", "--require mutual-exclusion"] {

@@ -7,6 +7,8 @@ mod fuzz;
 mod impossibility_proofs;
 mod interim_verdicts;
 mod libraries;
+mod library_holds;
+mod library_recovery;
 mod lists;
 mod output;
 mod program;

@@ -94,21 +94,9 @@ impl Attacker {
             return Ok(None);
         }
 
-        // A library may wait out an old lease before it grants the first one.
-        let work_max = runs.work() + runs.work_max / 2;
-        let mut end = SETTLING_DELAYS * runs.model().delay_ticks;
-        let first = loop {
-            let ran = runs.run_until(&mut plan, end)?;
-            if let Some(tenure) = ran.facts.tenures().first() {
-                break *tenure;
-            }
-            if ran.is_cut_off || end >= dice.patience || runs.work() > work_max {
-                runs.count(&plan, &ran);
-                self.has_waited_in_vain = true;
-                return Ok(None);
-            }
-            add_call(runs, &mut plan, dice.random.pick(&runs.nodes()), end + 1);
-            end *= 2;
+        let Some(first) = first_tenure(runs, &mut plan, dice)? else {
+            self.has_waited_in_vain = true;
+            return Ok(None);
         };
 
         // The span was drawn before this hold was seen, perhaps the first of all.
@@ -303,7 +291,8 @@ impl Attack {
     /// Restarts some of the nodes, one after the other, so that only one is ever down.
     fn restart_grantors(&mut self, runs: &Runs<'_>, grantors: ProcessSet, dice: &mut Dice<'_>) {
         // An early restart leaves most of the lease, and a late one lets a stored lease grow old.
-        let mut at = self.ends_at + if dice.random.chance(5) { 0 } else { dice.below(dice.span / 2) };
+        let mut at =
+            self.ends_at + if dice.random.chance(5) { 0 } else { dice.below(dice.span / 2) };
         let takes_all = dice.random.chance(5);
         let longest_outage = if dice.random.chance(6) { 1_000 } else { dice.span / 10 };
 
@@ -404,6 +393,30 @@ impl Attack {
     }
 }
 
+/// Makes a calm run longer and longer, with further calls, until a node holds a key. A library may
+/// wait out an old lease before it grants the first one.
+pub(super) fn first_tenure(
+    runs: &mut Runs<'_>,
+    plan: &mut RunPlan,
+    dice: &mut Dice<'_>,
+) -> Result<Option<Tenure>, End> {
+    let work_max = runs.work() + runs.work_max / 2;
+    let mut end = SETTLING_DELAYS * runs.model().delay_ticks;
+
+    loop {
+        let ran = runs.run_until(plan, end)?;
+        if let Some(tenure) = ran.facts.tenures().first() {
+            return Ok(Some(*tenure));
+        }
+        if ran.is_cut_off || end >= dice.patience || runs.work() > work_max {
+            runs.count(plan, &ran);
+            return Ok(None);
+        }
+        add_call(runs, plan, dice.random.pick(&runs.nodes()), end + 1);
+        end *= 2;
+    }
+}
+
 fn is_crash(fault: &FaultEvent) -> bool {
     matches!(fault, FaultEvent::Crash { .. })
 }
@@ -427,7 +440,8 @@ pub(super) fn crash(process: Process) -> FaultEvent {
 
 /// Lets a node crash at some time, and restart after an `outage`.
 pub(super) fn restart(plan: &mut RunPlan, process: Process, at: u64, outage: u64) {
-    plan.fault_events.extend([(at, crash(process)), (at + outage, FaultEvent::Restart { process })]);
+    plan.fault_events
+        .extend([(at, crash(process)), (at + outage, FaultEvent::Restart { process })]);
     plan.sort();
 }
 

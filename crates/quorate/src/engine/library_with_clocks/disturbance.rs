@@ -23,7 +23,8 @@ const DISTURBANCES_MAX: usize = 3;
 /// Makes some runs from the same first calls.
 pub(super) fn explore(runs: &mut Runs<'_>, dice: &mut Dice<'_>) -> Result<(), End> {
     // Each fault makes it less likely that anybody gets a lock.
-    let mut start = if dice.random.chance(2) { faulty_plan(runs, dice) } else { calm_plan(runs, dice) };
+    let mut start =
+        if dice.random.chance(2) { faulty_plan(runs, dice) } else { calm_plan(runs, dice) };
     if dice.random.chance(2) {
         start.link_model = runs.instance.plan(start.seed).link_model;
     }

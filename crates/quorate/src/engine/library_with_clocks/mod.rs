@@ -37,7 +37,25 @@ pub(super) struct Searched {
     pub(super) violation: Option<(RunPlan, usize)>,
 }
 
+/// The work of the run that looks for a first hold, in steps that are new to the adapter.
+const FIRST_HOLD_STEPS: u64 = 8_000;
+
 impl NetworkRunner<'_> {
+    /// Makes a run without faults until a node holds a key. The adapter's answers then show whether
+    /// the library is a lock, and so which requirements apply to it.
+    pub(crate) fn wait_for_first_hold(&self) {
+        let experiment = self.experiment;
+        let is_stopped = || experiment.is_time_up();
+        let mut runs = Runs::new(self, experiment.share_of(FIRST_HOLD_STEPS), &is_stopped);
+        let mut random = Random::new(experiment.seed());
+        let mut dice = Scales::default().dice(&runs, &mut random);
+        let mut calm = disturbance::calm_plan(&runs, &mut dice);
+
+        // This run gives no verdict. The session keeps a failure of the adapter, and the search
+        // that follows begins with runs of the same kind.
+        let _ = attack::first_tenure(&mut runs, &mut calm, &mut dice);
+    }
+
     /// Makes random runs until one violates a requirement, or `steps` of work are done. Only
     /// [`Method::Recovery`] judges liveness.
     pub(super) fn search_library_with_clocks(

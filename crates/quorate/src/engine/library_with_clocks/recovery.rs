@@ -33,21 +33,20 @@ enum Ending {
     /// The liveness requirement with this index is not met within the patience.
     Stuck(usize),
     /// The run has too many events to last that long.
-    CutOff { is_stuck: bool },
+    CutOff {
+        is_stuck: bool,
+    },
 }
 
 /// Makes runs whose faults end, until the work is done.
 pub(super) fn search(runs: &mut Runs<'_>, random: &mut Random) -> Result<(), End> {
     let (mut scales, mut attacker) = (Scales::default(), Attacker::default());
-    let judges_progress = runs.runner.judges_progress();
-    if !judges_progress && !runs.config().judged.converges {
-        return Ok(());
-    }
+    debug_assert!(runs.config().judged.has_liveness(), "the plan has no such job otherwise");
 
     while !runs.is_spent() {
         let mut dice = scales.dice(runs, random);
         let faulty = draw_faults(runs, &mut attacker, &mut dice)?;
-        let mut recovery = Recovery { runs, dice, judges_progress };
+        let mut recovery = Recovery { runs, dice };
         let (ending, plan) = recovery.judge(&faulty)?;
 
         recovery.runs.statistics.runs += 1;
@@ -118,7 +117,9 @@ fn end_faults(
     let knows_who_is_needed = runs.config().knows_majorities(n) || runs.session().holds_keys();
     let leaves_down = knows_who_is_needed && may_stay_down(runs) && dice.random.chance(4);
     if !knows_who_is_needed && !plan.model.restarts {
-        plan.fault_events.retain(|fault| scripted.contains(fault) || !matches!(fault.1, FaultEvent::Crash { .. }));
+        plan.fault_events.retain(|fault| {
+            scripted.contains(fault) || !matches!(fault.1, FaultEvent::Crash { .. })
+        });
     }
 
     // A supervisor restarts a node that has stopped on purpose, like one that has crashed. A crash
@@ -163,7 +164,6 @@ fn end_faults(
 struct Recovery<'a, 'r, 'd> {
     runs: &'a mut Runs<'r>,
     dice: Dice<'d>,
-    judges_progress: bool,
 }
 
 impl Recovery<'_, '_, '_> {
@@ -186,7 +186,8 @@ impl Recovery<'_, '_, '_> {
     fn recover(&mut self, plan: &mut RunPlan) -> Result<(Ending, Facts), End> {
         plan.end_time = plan.gst;
         let (ending, facts) = self.wait(plan, None)?;
-        if !matches!(ending, Ending::Recovers) || !self.judges_progress || !self.runs.session().has_calls() {
+        let has_probes = self.runs.config().judged.progress && self.runs.session().has_calls();
+        if !matches!(ending, Ending::Recovers) || !has_probes {
             return Ok((ending, facts));
         }
 
@@ -214,7 +215,8 @@ impl Recovery<'_, '_, '_> {
         loop {
             // The last calls come when the patience is over, and get one more span.
             let is_last = waited >= patience;
-            let period = if is_last { span } else { waited.max(span / 2).clamp(1, patience - waited) };
+            let period =
+                if is_last { span } else { waited.max(span / 2).clamp(1, patience - waited) };
             if let Some(choices) = &mut choices {
                 self.add_probes(plan, choices, start + waited, period);
             }
@@ -222,14 +224,16 @@ impl Recovery<'_, '_, '_> {
             plan.end_time = start + waited;
             let Ran { facts, pending, can_progress, is_cut_off } = self.runs.run(plan)?;
 
-            let is_progress = |index: &usize| self.runs.runner.required[*index].name == Facts::PROGRESS;
-            let pending = pending.into_iter().find(|index| self.judges_progress || !is_progress(index));
             // An earlier fault may show late, so the group must be well twice in a row.
             let ending = match pending {
                 _ if is_cut_off => Ending::CutOff { is_stuck: pending.is_some() },
                 Some(index) if is_last && !was_met => Ending::Stuck(index),
                 None if was_met || is_last => {
-                    if can_progress { Ending::Recovers } else { Ending::Excused }
+                    if can_progress {
+                        Ending::Recovers
+                    } else {
+                        Ending::Excused
+                    }
                 }
                 _ => {
                     was_met = pending.is_none();
@@ -311,7 +315,9 @@ impl Recovery<'_, '_, '_> {
         fresh.gst = 1;
 
         match self.recover(&mut fresh) {
-            Ok((ending, facts)) => Ok(matches!(ending, Ending::Recovers) && !facts.tenures().is_empty()),
+            Ok((ending, facts)) => {
+                Ok(matches!(ending, Ending::Recovers) && !facts.tenures().is_empty())
+            }
             // More than f nodes may be absent, so this is no run of the model.
             Err(End::Unsafe(..)) => Ok(false),
             Err(end) => Err(end),
@@ -320,7 +326,12 @@ impl Recovery<'_, '_, '_> {
 
     /// Returns a simpler run that is stuck in the same way. `faulty` is the part of the `stuck` run
     /// up to GST.
-    fn simplest(&mut self, mut faulty: RunPlan, mut stuck: RunPlan, index: usize) -> Result<RunPlan, End> {
+    fn simplest(
+        &mut self,
+        mut faulty: RunPlan,
+        mut stuck: RunPlan,
+        index: usize,
+    ) -> Result<RunPlan, End> {
         let scripted = &self.runs.runner.instance.plan_generator.scripted;
         for simplify in SIMPLIFICATIONS {
             let mut simpler = faulty.clone();
@@ -330,7 +341,9 @@ impl Recovery<'_, '_, '_> {
             }
 
             match self.judge(&simpler) {
-                Ok((Ending::Stuck(same), plan)) if same == index => (faulty, stuck) = (simpler, plan),
+                Ok((Ending::Stuck(same), plan)) if same == index => {
+                    (faulty, stuck) = (simpler, plan)
+                }
                 Ok(_) => {}
                 // The run that was found stands, even if the time is up.
                 Err(End::Stopped) => break,
@@ -344,7 +357,9 @@ impl Recovery<'_, '_, '_> {
 /// The ways to simplify the faults of a stuck run. Each attempt lasts the whole patience, so they
 /// remove whole kinds of fault.
 const SIMPLIFICATIONS: [fn(&mut RunPlan); 7] = [
-    |plan| drop_faults(plan, |fault| matches!(fault, FaultEvent::Cut { .. } | FaultEvent::Heal { .. })),
+    |plan| {
+        drop_faults(plan, |fault| matches!(fault, FaultEvent::Cut { .. } | FaultEvent::Heal { .. }))
+    },
     |plan| drop_faults(plan, |fault| matches!(fault, FaultEvent::Pause { .. })),
     |plan| plan.message_outcomes.clear(),
     |plan| drop_outages(plan, false),

@@ -45,8 +45,8 @@ pub(super) enum End {
 /// What a run has shown that violates no safety requirement.
 pub(super) struct Ran {
     pub(super) facts: Facts,
-    /// The indices of the liveness requirements that are not met at its end.
-    pub(super) pending: Vec<usize>,
+    /// The index of the first liveness requirement that is not met at its end.
+    pub(super) pending: Option<usize>,
     /// Whether liveness is due at all, which it is not without a majority.
     pub(super) can_progress: bool,
     /// Whether it had too many events. Its plan then ends where the run has.
@@ -188,7 +188,7 @@ impl<'r> Runs<'r> {
         let undecided = checked.undecided.iter().map(|(index, _)| *index);
         Ok(Ran {
             facts: facts.clone(),
-            pending: violated().chain(undecided).filter(is_liveness).collect(),
+            pending: violated().chain(undecided).find(is_liveness),
             can_progress: facts.can_progress(&checked.outcome.end),
             is_cut_off: checked.outcome.truncated,
         })
@@ -231,7 +231,8 @@ pub(super) fn messages(events: &[Event]) -> Vec<Message> {
         match event.kind {
             EventKind::Send { to, .. } if to != event.process => {
                 let count = counts.entry((event.process, to)).or_default();
-                let id = MessageId { from: Process(event.process), to: Process(to), number: *count };
+                let id =
+                    MessageId { from: Process(event.process), to: Process(to), number: *count };
                 let sent_at = event.at.unwrap_or(0);
                 by_event.insert(event.i, Message { id, sent_at, received_at: None });
                 *count += 1;

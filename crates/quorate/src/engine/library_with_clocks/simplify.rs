@@ -49,8 +49,9 @@ pub(super) fn simplest(runs: &Runs<'_>, mut plan: RunPlan, index: usize) -> RunP
     // A crash and its restart must go together, or more than f nodes would stay down.
     for who in runs.nodes() {
         let mut steady = plan.clone();
-        steady.fault_events.retain(|(_, fault)| {
-            !matches!(fault, FaultEvent::Crash { process, .. } | FaultEvent::Restart { process } if *process == who)
+        steady.fault_events.retain(|(_, fault)| match fault {
+            FaultEvent::Crash { process, .. } | FaultEvent::Restart { process } => *process != who,
+            _ => true,
         });
         if steady != plan {
             try_instead(&mut plan, steady);

@@ -1,7 +1,10 @@
 """A failure detector that beats every 200 ms, and gives a node up after a second of silence.
 
-It takes that node for alive again only after as many seconds as the first argument says. With a
-second argument, `clock`, its adapter declares a clock.
+It takes that node for alive again only after as many seconds as the first argument says. With 0, it
+never gives a node up. The further arguments name what differs:
+
+clock    its adapter declares a clock
+retires  p2 stops on purpose at its first timeout
 """
 
 import sys
@@ -14,7 +17,7 @@ DAMPING = float(sys.argv[1]) * BEATS_PER_SECOND
 
 class Member(quorate_node.Node):
     NAME, LINKS, RESTARTS, CALLS = "damped detector", "lossy no-duplicates", True, ()
-    EXACT_DURATIONS, CLOCK = True, sys.argv[2:] == ["clock"]
+    EXACT_DURATIONS, CLOCK = True, "clock" in sys.argv
 
     def __init__(self, me, n, disk):
         self.me = me
@@ -22,6 +25,8 @@ class Member(quorate_node.Node):
         self.banned = dict.fromkeys(self.silence, 0)
 
     def timer(self, name):
+        if self.me == 2 and "retires" in sys.argv:
+            self.stop()
         for other in self.silence:
             self.send(other, "beat")
             self.silence[other] += 1

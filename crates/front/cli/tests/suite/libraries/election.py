@@ -14,6 +14,7 @@ wedges       the server never lets a lease expire
 lingers=S    the server lets a lease expire only after S seconds, which is right
 exits        a client that has lost its lease stops on purpose
 quits        such a client stays up, and never asks again
+alone        only p1 ever asks
 ticker=MS    each node also has a ticker that does nothing
 """
 
@@ -22,7 +23,8 @@ import time
 
 import quorate_node
 
-FLAGS = {name: float(value or 1) for name, _, value in (word.partition("=") for word in sys.argv[1:])}
+ARGUMENTS = [word.partition("=") for word in sys.argv[1:]]
+FLAGS = {name: float(value or 1) for name, _, value in ARGUMENTS}
 LEASE, PAUSE = 30, 10
 TIMEOUT = 8 if "deadline" in FLAGS else LEASE
 
@@ -39,7 +41,7 @@ class Member(quorate_node.Node):
             self.owner, self.expiry = me, time.time() + (LEASE / 2 if "hasty" in FLAGS else LEASE)
         if "ticker" in FLAGS:
             self.timer("tick")
-        if me:
+        if me == 1 or (me and "alone" not in FLAGS):
             self.timer("ask")
 
     def timer(self, name):

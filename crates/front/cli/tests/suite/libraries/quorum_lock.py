@@ -1,7 +1,7 @@
 """A lock without a lease, like minio/dsync. Each node is a server and a client.
 
 A client holds the lock for 5 s if a majority has granted it within 50 ms, and then gives all grants
-back. A server keeps its grant in memory, so the restarts of two among four give the lock away twice.
+back. A server keeps its grant in memory, so restarts during a hold give the lock away twice.
 With the argument `saves`, a server keeps its grant on its disk, which is right.
 """
 

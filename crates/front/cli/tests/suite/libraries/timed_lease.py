@@ -6,6 +6,7 @@ That is right up to a drift of 10 %, where 900 / 0.9 = 1100 / 1.1. The argument 
 - `timer`: a client lets go when a timer fires, so a pause of over 200 ms does harm.
 - `stamp`: the server sends the end as a time on its own clock, so a skew of over 200 ms does harm.
 - `tight`: a client trusts the whole lease, which is right without drift.
+- `wedges`: the server never lets a lease expire.
 - `broken`: the adapter writes a line that has no meaning.
 - `forgets`: a client that crashes loses its lock, and tells the server so when it is back.
 """
@@ -35,7 +36,8 @@ class Member(quorate_node.Node):
 
     def receive(self, sender, message):
         kind, stamp = message
-        if kind == "ask" and time.time() >= self.until:
+        is_wedged = VARIANT == "wedges" and self.grant
+        if kind == "ask" and time.time() >= self.until and not is_wedged:
             self.until, self.grant = time.time() + GRANTED, (sender, stamp)
             self.send(sender, ("grant", time.time() if VARIANT == "stamp" else stamp))
         elif kind == "back" and self.grant and self.grant[0] == sender and self.grant[1] < stamp:

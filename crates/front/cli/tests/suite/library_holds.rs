@@ -1,0 +1,92 @@
+//! Locks whose bugs need a long run, or faults at particular moments of a hold (decision 0086).
+
+use quorate_seeds::{seed, seeds, size};
+
+use crate::libraries::{ask, assert_answer};
+
+#[track_caller]
+fn assert_two_holders(options: &str, adapter: &str, shown: &str) {
+    for seed in seeds(1, 5) {
+        let found = ask(&format!("check {options} --seed {seed}"), adapter);
+        assert_answer(&found, 10, "violated: mutual-exclusion", shown);
+    }
+}
+
+#[track_caller]
+fn assert_clean(options: &str, adapter: &str) {
+    let line = format!("check {options} --guided {} --seed {}", size(4, 50), seed(1));
+    assert_answer(&ask(&line, adapter), 0, "no-violation", "mutual-exclusion");
+}
+
+/// Each run ended after 600 events, which the tickers had used up before the first lease was over.
+#[test]
+#[ignore = "needs python3"]
+fn an_idle_ticker_does_not_hide_a_wrong_lease() {
+    assert_two_holders("", "election from-answer ticker=100", "still holds it");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_lease_that_is_counted_in_ticks_is_outlasted() {
+    assert_two_holders("", "election ticks ticker=500", "still holds it");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn an_idle_ticker_raises_no_alarm() {
+    assert_clean("", "election ticker=500");
+}
+
+/// With so many timeouts for each lease, the work ends before enough runs have outlasted one.
+#[test]
+#[ignore = "slow: its runs have more than 100,000 events, and it needs python3"]
+fn a_lease_behind_a_very_fast_ticker_is_not_tested() {
+    let output = ask("check --guided 20 --require mutual-exclusion", "election ticker=0.5");
+    assert_answer(&output, 20, "not-tested", "too few runs lasted until a hold was over");
+}
+
+/// Without any fault, the first holder renews its lease for ever.
+#[test]
+#[ignore = "needs python3"]
+fn a_lease_that_no_run_outlasts_is_not_tested() {
+    let faultless = "--timing synchronous --links reliable --faults none --assume crash-stop";
+    let output = ask(&format!("check --guided 2 {faultless}"), "election from-answer");
+    assert_answer(&output, 20, "not-tested", "too few runs lasted until a hold was over");
+}
+
+/// Progress is tested here, and must not make the verdict a clean one.
+#[test]
+#[ignore = "needs python3"]
+fn a_lock_without_a_rival_is_not_tested() {
+    let output = ask("check --guided 2", "election alone");
+    assert_answer(&output, 20, "not-tested", "only one node has ever held a key");
+}
+
+/// As in client-go, this needs an answer just before its timeout, and then a cut.
+#[test]
+#[ignore = "needs python3"]
+fn an_answer_at_the_last_moment_outdates_a_deadline() {
+    assert_two_holders("", "election deadline=13", "partition");
+    assert_clean("", "election deadline=12");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_holder_is_cut_off_for_as_long_as_it_holds() {
+    assert_two_holders("", "election blind=4", "still holds it");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_server_restarts_during_the_lease_that_it_has_granted() {
+    assert_two_holders("", "election forgets", "restarts");
+    assert_two_holders("", "election hasty", "restarts");
+    assert_clean("", "election");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn the_servers_of_a_quorum_restart_during_one_hold() {
+    assert_two_holders("-n 4 -f 2", "quorum_lock", "restarts from its disk");
+    assert_clean("-n 4 -f 2", "quorum_lock saves");
+}
