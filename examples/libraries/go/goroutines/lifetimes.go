@@ -25,7 +25,7 @@ func registry(h *host, m *member) {
 	instances.conditions = append(instances.conditions, changed)
 	instances.Unlock()
 
-	for range 8 {
+	for worker := 0; worker < 8; worker++ {
 		go func() {
 			for sender := range inbox {
 				h.Say("agree sender/%s p%s", sender, sender)
@@ -94,21 +94,21 @@ func prober(h *host, m *member) {
 		}
 	}()
 
-	for other := range h.N {
+	for other := range isAlive {
 		isAlive[other] = other == h.Me
-		go func() {
+		go func(other int) {
 			for ; other != h.Me; time.Sleep(time.Second) {
 				connection, err := h.DialTimeout(other, time.Second)
 				if isAlive[other] = err == nil; err == nil {
 					connection.Close()
 				}
 			}
-		}()
+		}(other)
 	}
 
 	m.describe = func() {
 		names := ""
-		for node := range h.N {
+		for node := range isAlive {
 			if isAlive[node] {
 				names += fmt.Sprint(" p", node)
 			}
