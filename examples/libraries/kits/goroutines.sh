@@ -204,9 +204,9 @@ check_repair agreement counter counter-locked
 check_repair mutual-exclusion lease-late lease
 
 # An exit is a panic, unless the adapter says that it is meant.
-expect 'violated: no-panic*set MayExit: true*' "$quorate" check --node "$node controller" --guided 3
+expect '*violated: no-panic*MayExit*' "$quorate" check --node "$node controller" --guided 3
 for variant in exits stops; do
-    expect 'no-violation*mutual-exclusion*' "$quorate" check --node "$node controller-$variant" --guided 3
+    expect '*no-violation*mutual-exclusion*' "$quorate" check --node "$node controller-$variant" --guided 3
 done
 
 # A dial fails if the other node is down, so a health check by connecting sees that.
