@@ -540,15 +540,6 @@ class Coverage:
         _ask_for_opcodes()
         return 1 << number
 
-    def withhold_proofs(self, names: list[str]) -> None:
-        """If any source is missing, gives each of some predicates a premise that no run covers.
-
-        Otherwise the verdict with a counterexample to one of them would list the others as proved.
-        """
-        if self._inspection.sources.has_gap():
-            for name in names:
-                self._add_number(Point("premise", "some source code is missing", predicate=name))
-
     def add_sensitivity(self, name: str) -> int:
         """Returns the point which says that a single change would violate a predicate."""
         return self._add(Point("sensitive", name))

@@ -143,8 +143,7 @@ class Subject(Declaration):
         predicates = read_properties(self, self._driver_of, self._overrides.get("properties"))
         self.properties = [predicate for predicate in predicates if predicate.kind != "lemma"]
         self.lemmas = [predicate for predicate in predicates if predicate.kind == "lemma"]
-        if self._is_check:
-            self.coverage.withhold_proofs([predicate.name for predicate in predicates])
+        self.lacks_source = self.inspection.sources.has_gap()
         self.code_points = self.coverage.points
 
         # A class may state all that it requires by assertions in its handlers.

@@ -39,6 +39,8 @@ pub(crate) struct Declaration {
     assumes: Vec<usize>,
     /// What the class declares about its services, as clauses for the verdict.
     pub(crate) guarantees: Vec<String>,
+    /// Whether the source of some of its code is missing.
+    pub(crate) lacks_source: bool,
     /// Whether the class says that each call of its databases is one serializable transaction.
     pub(crate) assumes_serializable: bool,
     /// The replies by which a call fails, if the code has a handler for that. The last says that the

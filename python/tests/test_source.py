@@ -174,6 +174,22 @@ def test_a_counterexample_needs_no_source_and_proves_no_other_invariant(load, sa
     assert q.replay(cls, verdict).violated == ["one-leader"]
 
 
+def test_no_requirement_of_a_standard_problem_is_proved_without_the_source(save):
+    source = """import quorate as q
+
+class Election(q.Protocol, n=2):
+    problem = "consensus"
+
+    def on_input(self, value):
+        self.decide(value)
+"""
+    assert "proved" in q.check(imported(save(source)).Election).requirements.values()
+
+    for load in LOSSES:
+        verdict = q.check(load(source, save))
+        assert verdict.violated and "proved" not in verdict.requirements.values()
+
+
 def test_random_runs_need_no_source(save):
     cls = from_exec(RIGHT, save)
     assert q.sweep(cls, runs=10).outcome == "no-violation"

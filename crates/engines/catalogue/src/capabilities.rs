@@ -25,6 +25,9 @@ pub struct Capabilities {
     /// Whether FIFO order is declared as a part of the links, as in an adapter's `links tcp`. Links
     /// that a question gives then replace that order too.
     pub links_include_order: bool,
+    /// Whether an interpreter could not read all of the source, in which it looks for mistakes that
+    /// make a proof worthless. Nothing is then proved (decision 0088).
+    pub lacks_source: bool,
 }
 
 /// Where a protocol comes from.
@@ -92,6 +95,7 @@ impl Capabilities {
         handler_cost: 1,
         has_smaller_cases: true,
         links_include_order: false,
+        lacks_source: false,
     };
 
     /// The capabilities of a built-in protocol.

@@ -138,6 +138,9 @@ impl<'e> Grounds<'_, 'e> {
         if let Some(proof) = self.proof(required) {
             return match proof.evidence.vacuity(required) {
                 Some(cause) => (Outcome::NotTested, cause),
+                None if self.asked.capabilities.lacks_source => {
+                    (Outcome::NotTested, "some source code is missing".into())
+                }
                 None => (Outcome::Proved, proof.evidence.extent(required)),
             };
         }
