@@ -301,6 +301,8 @@ while not await self.store.echo(self.any_of([False, True])):
 
 SAFE = "def invariant_done(self): return self.outcomes in ((), (None,))"
 
+SERIALIZABLE = 'assumes = ["serializable"]'
+
 DONE = "def eventually_always_done(self): return bool(self.outcomes)"
 
 
@@ -551,7 +553,7 @@ def test_the_clock_is_virtual_however_code_has_named_it(assert_outcomes):
 def test_a_date_that_is_read_in_c_is_virtual_too(today, assert_outcomes):
     # With the real clock, no lease in a database would ever expire.
     body = f"before = {today}\nawait asyncio.sleep(2 * 86_400)\nreturn before == {today}"
-    assert_outcomes(body, [False], is_bounded=True)
+    assert_outcomes(body, [False], SERIALIZABLE * ("sqlite3" in today), is_bounded=True)
 
 
 @pytest.mark.parametrize("draw", ["random.getrandbits(32)", "os.urandom(1)[0]"])
@@ -606,7 +608,7 @@ def test_the_spare_number_of_gauss_does_not_reach_another_replay(program):
 def test_sql_can_put_its_rows_in_either_random_order(assert_outcomes):
     query = "select * from (select 1 union select 2) order by random()"
     body = f"return sqlite3.connect(':memory:').execute({query!r}).fetchone()[0]"
-    assert_outcomes(body, [1, 2], is_bounded=True)
+    assert_outcomes(body, [1, 2], SERIALIZABLE, is_bounded=True)
 
 
 def test_a_loop_that_spins_until_a_deadline_ends(program):

@@ -63,6 +63,8 @@ def test_a_database_is_a_service_and_its_exceptions_reach_the_caller():
         db = q.role(with_index)
 
     class Catching(Unique):
+        assumes = ["serializable"]
+
         async def on_input(self):
             try:
                 await super().on_input()
