@@ -7,6 +7,7 @@ which of the next timers are due. An *outcome* is the list of notes of a program
 
 import asyncio
 import dataclasses
+import enum
 import heapq
 import itertools
 import math
@@ -90,6 +91,17 @@ class Deadlock(Exception):
     """The loop waits, and nothing can come."""
 
 
+class Ties(enum.Enum):
+    """Which timers with equal delays may fire in any order, and in several turns."""
+
+    #: None. They fire in one turn, and in their order.
+    NONE = enum.auto()
+    #: Those that one event sets. A check must find all these runs.
+    OF_ONE_EVENT = enum.auto()
+    #: Also those of events that overlap, as on a coarse clock. A check may find only these runs.
+    OF_A_BUSY_LOOP = enum.auto()
+
+
 class Network(selectors.SelectSelector):
     """The selector of one run. It also is the store, whose replies it delivers.
 
@@ -97,10 +109,12 @@ class Network(selectors.SelectSelector):
     deadline fire in any order, in one turn or in several, as they may with a real clock.
     """
 
-    def __init__(self, choose, splits_deadlines):
+    def __init__(self, choose, ties):
         super().__init__()
         self.choose = choose
-        self.splits_deadlines = splits_deadlines
+        self.ties = ties
+        #: The number of events since the loop was last idle. The first is the program's start.
+        self.event_count = 1
         self.loop = None
         self.replies = []
         #: The time of the program. It passes while the loop is idle, and before a timer fires.
@@ -125,11 +139,12 @@ class Network(selectors.SelectSelector):
         if is_idle:
             self.old_count = len(self.timers)
             self.now += 1e-3
+            self.event_count = 0
 
         while True:
             self.replies = [future for future in self.replies if not future.done()]
             timers = self.next_timers()
-            events = [*self.replies, *(timers if self.splits_deadlines else timers[:1])]
+            events = [*self.replies, *(timers[:1] if self.ties is Ties.NONE else timers)]
             if is_idle and not events:
                 raise Deadlock
             event = self.choose(events if is_idle else [None, *events])
@@ -137,12 +152,13 @@ class Network(selectors.SelectSelector):
                 return []
             is_idle = False
 
+            self.event_count += 1
             if event in self.replies:
                 self.replies.remove(event)
                 self.loop.make_due(self.loop.call_later(0, resolve, event))
                 self.timers.pop()
             else:
-                for timer in [event] if self.splits_deadlines else timers:
+                for timer in timers if self.ties is Ties.NONE else [event]:
                     self.fire(timer)
 
     def fire(self, timer):
@@ -174,6 +190,8 @@ class Loop(asyncio.SelectorEventLoop):
         network.loop = self
 
     def time(self):
+        if self.network.ties is Ties.OF_ONE_EVENT and self.network.event_count > 1:
+            self.network.now += 1e-9
         return self.network.now
 
     def call_at(self, when, *arguments, **options):
@@ -187,11 +205,8 @@ class Loop(asyncio.SelectorEventLoop):
         heapq.heapify(self._scheduled)
 
 
-def outcomes(source, runs_max, splits_deadlines=True):
-    """Returns the set of outcomes of a program, or `None` if it has more than `runs_max` runs.
-
-    Unless it `splits_deadlines`, all timers of one deadline fire in one turn, and in their order.
-    """
+def outcomes(source, runs_max, ties):
+    """Returns the set of outcomes of a program, or `None` if it has more than `runs_max` runs."""
     namespace = {"asyncio": asyncio}
     exec(source, namespace)
     found = set()
@@ -199,13 +214,13 @@ def outcomes(source, runs_max, splits_deadlines=True):
     for _ in range(runs_max):
         if not pending:
             return found
-        outcome = run(namespace["main"], pending.pop(), pending, splits_deadlines)
+        outcome = run(namespace["main"], pending.pop(), pending, ties)
         if outcome is not None:
             found.add(outcome)
     return None
 
 
-def run(main, prefix, pending, splits_deadlines):
+def run(main, prefix, pending, ties):
     """Makes the run whose choices begin with `prefix`, and adds its other branches to `pending`."""
     taken = []
     results = []
@@ -225,7 +240,7 @@ def run(main, prefix, pending, splits_deadlines):
         await main(network, log)
         results.append(tuple(log))
 
-    network = Network(choose, splits_deadlines)
+    network = Network(choose, ties)
     loop = Loop(network)
     try:
         loop.run_until_complete(whole())

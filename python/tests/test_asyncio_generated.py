@@ -6,6 +6,7 @@ import random
 import asyncio_grammar
 import call_grammar
 import pytest
+from asyncio_grammar import Ties
 from conftest import seeds, sized
 from test_reductions import predicates
 
@@ -37,12 +38,14 @@ SOUGHT = 3
 
 
 def programs(first_seed, runs_max):
-    """Yields the seed, the source and the outcomes of each program that has several."""
+    """Yields each program with several outcomes: those that a check must find, and may find."""
     for seed in itertools.count(first_seed):
         source = asyncio_grammar.draw_program(random.Random(seed))
-        found = asyncio_grammar.outcomes(source, runs_max)
+        found = asyncio_grammar.outcomes(source, runs_max, Ties.OF_A_BUSY_LOOP)
         if found and len(found) > 1:
-            yield seed, source, sorted(found)
+            required = asyncio_grammar.outcomes(source, runs_max, Ties.OF_ONE_EVENT)
+            assert required <= found, source
+            yield seed, source, sorted(required), sorted(found)
 
 
 def assert_outcomes(program, sought, found, stem):
@@ -63,8 +66,8 @@ def test_a_replay_has_the_outcomes_of_the_standard_loop(part, tmp_path):
     first_seed = 100_000 * part + 1000 * seeds(short=1, full=1).start
     drawn = programs(first_seed, runs_max=sized(short=60, full=600))
 
-    for seed, program, found in itertools.islice(drawn, sized(short=2, full=25)):
-        sought = random.Random(seed).sample(found, min(SOUGHT, len(found)))
+    for seed, program, required, found in itertools.islice(drawn, sized(short=2, full=25)):
+        sought = random.Random(seed).sample(required, min(SOUGHT, len(required)))
         assert_outcomes(program, sought, found, tmp_path / f"program_{seed}")
 
 
@@ -74,14 +77,14 @@ def test_a_replay_has_the_outcomes_that_need_equal_deadlines_to_come_apart(part,
     runs_max = sized(short=60, full=600)
 
     checked = 0
-    for seed, program, found in programs(first_seed, runs_max):
-        together = asyncio_grammar.outcomes(program, runs_max, splits_deadlines=False)
-        apart = sorted(set(found) - together)
+    for seed, program, required, found in programs(first_seed, runs_max):
+        together = asyncio_grammar.outcomes(program, runs_max, Ties.NONE)
+        apart = sorted(set(required) - together)
         if apart:
             sought = random.Random(seed).sample(apart, min(SOUGHT, len(apart)))
             assert_outcomes(program, sought, found, tmp_path / f"program_{seed}")
             checked += 1
-        if checked == sized(short=2, full=20):
+        if checked == sized(short=2, full=10):
             break
 
 

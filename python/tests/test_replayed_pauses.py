@@ -10,21 +10,10 @@ from quorate._loading import load
 #: A client asks for a lease of 100 ms, and gives it up by a timer of `{ms}`.
 LEASE = """
 import asyncio, contextlib
-
-class Server(q.Service):
-    owner = None
-
-    def on_message(self, sender, message):
-        if self.owner is None:
-            self.owner = sender
-            self.set_timer("expire", ms=100)
-            self.send(sender, "granted")
-
-    def on_timer(self, name):
-        self.owner = None
+from test_clock_assumptions import Grantor
 
 class Client(q.Protocol, n=1, f=0):
-    links, clocks, server = "reliable", q.Clocks(drift=0, pause=8), q.role(Server)
+    links, clocks, server = "reliable", q.Clocks(drift=0, pause=8), q.role(Grantor)
     is_waiting = holds = False
     # An event that overlaps the timeout is a further step, whose pause would add to the others.
     max_overlaps = 0
