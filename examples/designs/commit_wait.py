@@ -12,13 +12,14 @@ Source: https://www.cockroachlabs.com/blog/living-without-atomic-clocks/
 import quorate as q
 
 SKEW = 7
+TICK = 1  # A real clock counts in steps, so two readings can be equal.
 
 
 class Shard(q.Service):
     async def commit(self):
         stamp = self.now()
         if self.waits:
-            await q.sleep(until=stamp + SKEW)
+            await q.sleep(until=stamp + SKEW + TICK)
         return stamp
 
 

@@ -32,7 +32,7 @@ import types
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, NoReturn
 
-from . import _virtual
+from . import _set_loops, _virtual
 from ._api import READS_ME, Protocol, Service, Step
 from ._awaitables import Awaitable, running
 from ._declaration import head
@@ -586,6 +586,8 @@ class Live:
         effect_count = len(self.step.effects)
         ready_count = len(loop.ready)
         loop.run_callback()
+        if is_step and (place := _set_loops.loop_over_set(task)):
+            self.step.refuse(_set_loops.REFUSAL, place)
         if is_foreign is None:
             self.marks[-1] = self.marks[-1]._replace(is_foreign=len(loop.ready) >= ready_count)
             self._note_gathered(callback)

@@ -204,7 +204,8 @@ def _check_delay(subject: Declaration, owner: type, name: str, value: Any) -> No
         advice = f"To bound the delay of a message, write delay = <ms> in {subject.cls.__name__}."
         _refuse(owner, name, "is never read, so it has no effect", advice)
     if name == "delay" or subject.clocks:
-        advice = f'To bound it, write timing = "synchronous" and delay = <ms> in {subject.cls.__name__}.'
+        declarations = 'timing = "synchronous" and delay = <ms>'
+        advice = f"To bound it, write {declarations} in {subject.cls.__name__}."
         _refuse(owner, name, "has no effect, because a message may take any time", advice)
 
 

@@ -279,8 +279,10 @@ def test_an_action_is_enabled_by_a_comparison():
 
 def test_a_predicate_compares_the_stamps_of_two_clocks_within_their_skew():
     waiting = load(str(GALLERY / "commit_wait.py"), "Repaired")
-    assert check(waiting, skew=7).proved
-    assert check(waiting, skew=7.001).violated == ["stamps-ascend"]
+    assert check(waiting, skew=8, resolution=0).proved
+    assert check(waiting, skew=8.001, resolution=0).violated == ["stamps-ascend"]
+    assert check(waiting, skew=7, resolution=1).proved
+    assert check(waiting, skew=7.1, resolution=1).violated == ["stamps-ascend"]
 
     class Unbounded(waiting):
         clocks = EXACT

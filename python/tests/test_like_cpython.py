@@ -395,3 +395,48 @@ def test_the_advice_on_a_thread_keeps_the_race_around_it(program):
             return result
         """
     assert q.check(program(body, SAFE, advised)).violated == ["no-exception"]
+
+
+# The order of a set.
+
+
+class Locks(q.Service):
+    held = frozenset()
+
+    def take(self, name):
+        is_free = name not in self.held
+        self.held |= {name}
+        return is_free
+
+
+@pytest.mark.parametrize(
+    ("order", "is_refused"),
+    [
+        (set, True),
+        (lambda names: enumerate(frozenset(names)), True),
+        (lambda names: zip(set(names), "ab", strict=True), True),
+        (lambda names: (name.upper() for name in set(names)), True),
+        (lambda names: sorted(set(names)), False),
+        (lambda names: set(map(len, names)), False),
+    ],
+)
+def test_a_loop_that_waits_is_refused_if_real_processes_differ_in_its_order(order, is_refused):
+    class Transfer(q.Protocol, n=2, f=0):
+        links, locks, has_failed = "reliable", q.role(Locks), False
+
+        async def on_input(self):
+            async with asyncio.timeout(None):
+                for account in order(["savings", "loan"]):
+                    if not await self.locks.take(account):
+                        self.has_failed = True
+                        return
+
+        @staticmethod
+        def invariant_one_wins(processes):
+            assert not all(it.has_failed for it in processes)
+
+    if is_refused:
+        with pytest.raises(q.ProtocolError, match="loop over a set"):
+            q.check(Transfer)
+    else:
+        assert q.check(Transfer).proved
