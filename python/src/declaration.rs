@@ -43,8 +43,8 @@ pub(crate) struct Declaration {
     pub(crate) lacks_source: bool,
     /// Whether the class says that each call of its databases is one serializable transaction.
     pub(crate) assumes_serializable: bool,
-    /// The replies by which a call fails, if the code has a handler for that. The last says that the
-    /// call may have had its effect.
+    /// The replies by which a call fails, if the code has a handler for that. The last says that
+    /// the call may have had its effect.
     pub(crate) failed_replies: Vec<Py<Frozen>>,
     /// Whether a request may outlast the step that receives it, so that a crash can interrupt it.
     has_waiting_requests: bool,

@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_kernel::{Process, TimeBound};
 
+use crate::decisions::Side;
 use crate::state::{NOW, Stamp, State};
 use crate::successors::{Event, Successor, System};
-use crate::timers::{Due, Side};
+use crate::timers::Due;
 
 /// The index of a point.
 pub(crate) type Point = usize;

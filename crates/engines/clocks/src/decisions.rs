@@ -11,7 +11,6 @@ use std::rc::Rc;
 use quorate_kernel::{ClockReading, Instant, Process, TimeBound, engine};
 
 use crate::state::{NOW, Refusal, Site, Stamp, Variable};
-use crate::timers::MovedTimer;
 use crate::zone::{OpenZone, Time};
 
 /// The most decisions in one step, and the most readings of the clock among them.
@@ -61,6 +60,27 @@ pub(crate) enum Cause {
     Request(Variable),
     /// A message that was sent at this time, and takes at least so many ticks.
     Message(Variable, u64),
+}
+
+/// On which side of the end of its step a timer may start.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Side {
+    /// It starts before the reading of the clock with this index, or else before the end.
+    Past(usize),
+    Future,
+    /// It is set between two messages. Those leave together, so a pause beside it has no exact
+    /// counterpart. A proof allows both sides, and a counterexample neither.
+    Either,
+}
+
+/// A timer that may start at another time than the end of its step.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MovedTimer {
+    /// Its index among the changes of timers in its step.
+    pub(crate) position: usize,
+    pub(crate) side: Side,
+    pub(crate) start: Variable,
+    pub(crate) deadline: Stamp,
 }
 
 /// A step as far as its decisions have been made.

@@ -9,13 +9,13 @@ use quorate_simulator::TypeErasedInstance;
 use quorate_simulator::semantics::SystemModel;
 use rustc_hash::FxHashMap;
 
-use crate::decisions::{Branch, Cause};
+use crate::decisions::{Branch, Cause, Side};
 use crate::handlers::{Handlers, Outcome, TimerChange, Trigger};
 use crate::state::{
     Bounds, ClockUse, Datum, Message, NOW, Node, Origin, Refusal, Site, Stamp, State, Timer,
     Variable,
 };
-use crate::timers::{self, Due, Side};
+use crate::timers::{self, Due};
 use crate::zone::{Time, Zone};
 
 /// The most offsets that the stored readings of one site may have.

@@ -7,7 +7,7 @@
 
 use quorate_kernel::{Process, TimeBound};
 
-use crate::decisions::Branch;
+use crate::decisions::{Branch, MovedTimer, Side};
 use crate::handlers::{Deadline, END_SLOT, Outcome, TimerChange};
 use crate::state::{NOW, Site, Stamp, Variable};
 use crate::zone::{OpenZone, Time};
@@ -15,27 +15,6 @@ use crate::zone::{OpenZone, Time};
 /// The longest timer, in ticks, which is about two years. A longer one never fires in the
 /// simulator.
 const TIMER_TICKS_MAX: u64 = 1 << 46;
-
-/// On which side of the end of its step a timer may start.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Side {
-    /// It starts before the reading of the clock with this index, or else before the end.
-    Past(usize),
-    Future,
-    /// It is set between two messages. Those leave together, so a pause beside it has no exact
-    /// counterpart. A proof allows both sides, and a counterexample neither.
-    Either,
-}
-
-/// A timer that may start at another time than the end of its step.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct MovedTimer {
-    /// Its index among the changes of timers in its step.
-    pub(crate) position: usize,
-    pub(crate) side: Side,
-    pub(crate) start: Variable,
-    pub(crate) deadline: Stamp,
-}
 
 /// When a step is due. It ends at most one pause later.
 #[derive(Clone, Copy, Debug)]

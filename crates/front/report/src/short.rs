@@ -11,7 +11,7 @@ use quorate_terminal::text::plural;
 
 use crate::sweep;
 
-/// The most lines of a clean verdict, with its first, unless the rows that are always shown need more.
+/// The most lines of a clean verdict, with its first, unless rows that are always shown need more.
 pub(crate) const LINES_MAX: usize = 6;
 /// The most characters of a line. Only a command or a single long word can exceed it.
 const WIDTH: usize = 100;
@@ -87,7 +87,7 @@ pub(crate) struct ShortVerdict<'v> {
 }
 
 impl ShortVerdict<'_> {
-    /// Returns lines that fit `room` if they can. The last says what was left out, and how to see it.
+    /// Returns lines that fit `room` if they can. The last says what is left out, and where it is.
     pub(crate) fn lines(&self, room: usize) -> Vec<String> {
         let mut rows = self.rows(&self.verdict.lines());
         rows.extend(self.note_rows());

@@ -259,7 +259,7 @@ impl Experiment {
         self.switch(REPEAT_REQUESTS)
     }
 
-    /// Returns whether a call of a service may fail, or `None` if the protocol does not expect that.
+    /// Returns whether a call of a service may fail, or `None` if no code expects that.
     pub(crate) fn fails_calls(&self) -> Option<bool> {
         self.switch(CALLS_FAIL)
     }

@@ -8,8 +8,8 @@ use crate::question::{Max, Question};
 use crate::scope::Limit;
 
 impl Experiment {
-    /// Returns true if neither the protocol nor the question names a rule. A check tests whether its
-    /// proofs need such a rule.
+    /// Returns true if neither the protocol nor the question names a rule. A check tests whether
+    /// its proofs need such a rule.
     pub(crate) fn is_undeclared(&self, rule: Assumption) -> bool {
         !self.descriptor.assumes.contains(&rule) && !is_given(self, rule)
     }

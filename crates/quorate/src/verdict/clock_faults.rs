@@ -32,7 +32,7 @@ struct Drift {
     ticks: i128,
 }
 
-/// Returns a phrase for each late boot, jump, pause, drift and skew of a run whose model has these `clocks`.
+/// Returns a phrase for each late boot, jump, pause, drift and skew of a run with these `clocks`.
 pub(super) fn phrases(trace: &Trace, clocks: ClockModel) -> Vec<String> {
     let offsets = Vec::from_iter((0..trace.header.n).map(|who| offsets(trace, who)));
 

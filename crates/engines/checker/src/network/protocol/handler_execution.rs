@@ -125,8 +125,8 @@ impl<P: Protocol> StepExecution<P> {
 }
 
 /// Drops the executions of a fair action in which the adversary makes it do nothing, although it
-/// could do something. They would count as taking the action, which in TLA+ they do not. No state is
-/// lost, because each leads back to the state `before`.
+/// could do something. They would count as taking the action, which in TLA+ they do not. No state
+/// is lost, because each leads back to the state `before`.
 fn drop_idle_choices<P: Protocol>(
     executions: &mut Vec<(StepExecution<P>, TransitionChoices)>,
     before: &RunningProcessState<P>,
