@@ -39,7 +39,7 @@ fn an_idle_ticker_raises_no_alarm() {
 
 /// With so many timeouts for each lease, the work ends before enough runs have outlasted one.
 #[test]
-#[ignore = "slow: its runs have more than 100,000 events, and it needs python3"]
+#[ignore = "slow: its runs have more than 100,000 events"]
 fn a_lease_behind_a_very_fast_ticker_is_not_tested() {
     let output = ask("check --guided 20 --require mutual-exclusion", "election ticker=0.5");
     assert_answer(&output, 20, "not-tested", "too few runs lasted until a hold was over");
