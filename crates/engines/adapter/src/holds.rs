@@ -139,10 +139,13 @@ impl Holds {
 
     /// Ends all holds of a node that has crashed or panicked.
     pub(crate) fn crash(&mut self, who: Process, at: u64) {
-        for (_, hold) in self.open.extract_if(.., |(_, holder), _| *holder == who) {
-            let tenure = &mut self.tenures[hold.tenure as usize];
-            *tenure = Tenure { to: Some(at), has_crashed: true, ..*tenure };
+        for ((_, holder), hold) in &self.open {
+            if *holder == who {
+                let tenure = &mut self.tenures[hold.tenure as usize];
+                *tenure = Tenure { to: Some(at), has_crashed: true, ..*tenure };
+            }
         }
+        self.open.retain(|(_, holder), _| *holder != who);
     }
 
     /// Returns true if a key is held now, or was taken or prolonged at the true time `since` or
