@@ -73,10 +73,10 @@ expect 'now goroutines 2' give "${crashes[@]}" '!call wake 2' '!boot 0 2 -' 'cal
 
 # A global variable may keep the channels and conditions of a crashed node alive. The garbage collector
 # once followed their waiters into freed stacks, and a signal woke the goroutines of another node.
-reboots=()
-for _ in {1..300}; do reboots+=('!timer at/1000.000' '!boot 0 2 -'); done
-as=registry GOGC=1 expect 'now signalled p0|timer at/1000.000 1000' give "${reboots[@]}" 'call broadcast 1'
-GOGC=1 expect 'no-violation*' "$quorate" check --node "$node registry" --guided 2
+as=registry expect 'now waiter true|*' give '!call offer 1' 'call collect 2'
+as=registry expect 'now waiter false|*' give '!call offer 1' '!boot 0 2 -' 'call collect 2'
+as=registry expect 'now signalled p0|timer at/1000.000 1000' give '!boot 0 2 -' '!boot 0 2 -' 'call broadcast 1'
+expect 'no-violation*' "$quorate" check --node "$node registry" --guided 2
 
 # A pool passes no timer from one node to another.
 expect 'now pooled 2000|timer *' give '!call pool 1' '!boot 0 2 -' 'call pool 2'

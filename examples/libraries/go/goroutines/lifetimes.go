@@ -1,3 +1,5 @@
+//go:build go1.25
+
 // The nodes of this file test what happens when a node ends, or when another one has.
 
 package main
@@ -5,23 +7,30 @@ package main
 import (
 	"fmt"
 	"log"
+	"reflect"
+	"runtime"
 	"sync"
 	"time"
+	"weak"
 )
 
 // instances lists what each node has ever waited on, as a registry of metrics would.
 var instances struct {
 	sync.Mutex
-	inboxes    []chan string
+	channels   []chan string
 	conditions []*sync.Cond
+	// A value that stays alive for as long as a waiter of a channel does. A stale waiter corrupts the
+	// heap only now and then, but shows here each time.
+	parcel weak.Pointer[string]
 }
 
 // registry is right. But a global variable keeps its channel alive after a crash, and with it the
 // goroutines that were waiting there. The garbage collector once followed them into freed stacks.
 func registry(h *host, m *member) {
-	inbox, changed := make(chan string), sync.NewCond(new(sync.Mutex))
+	// The garbage collector looks into a channel only if that has a buffer with pointers.
+	inbox, outbox, changed := make(chan string, 1), make(chan string, 1), sync.NewCond(new(sync.Mutex))
 	instances.Lock()
-	instances.inboxes = append(instances.inboxes, inbox)
+	instances.channels = append(instances.channels, inbox, outbox)
 	instances.conditions = append(instances.conditions, changed)
 	instances.Unlock()
 
@@ -45,7 +54,17 @@ func registry(h *host, m *member) {
 
 	m.receive = func(_ int, sender string) string { inbox <- sender; return "" }
 	m.call = func(name string, _ int) {
-		if name == "broadcast" {
+		switch name {
+		case "offer":
+			// With reflection the waiter points at the parcel itself, and not at a copy on the stack.
+			parcel := new(string)
+			instances.parcel = weak.Make(parcel)
+			outbox <- "filler"
+			reflect.ValueOf(outbox).Send(reflect.ValueOf(parcel).Elem())
+		case "collect":
+			runtime.GC()
+			h.Say("now waiter %t", instances.parcel.Value() != nil)
+		case "broadcast":
 			for _, condition := range instances.conditions {
 				condition.Broadcast()
 			}
