@@ -600,7 +600,7 @@ impl Note {
             Self::ThresholdOverBug(_) => "a threshold that may replace the bug",
             Self::RestartedTimers => "an assumption on timers",
             Self::Audited { has_states: true, .. } => "assumptions on the adapter",
-            Self::SavesBeforeSending => "an assumption on the order of writes and messages",
+            Self::SavesBeforeSending => "the assumption that a node saves before it sends",
             Self::Panics { .. } => "panics",
             Self::OutsideBound { .. } | Self::WorseFaults { .. } | Self::WorseLinks => {
                 "a model that the protocol is not designed for"

@@ -168,7 +168,7 @@ fn right_crdts_raise_no_alarm() {
 fn a_vote_that_is_sent_before_it_is_saved_is_found_or_named_as_assumed() {
     assert_answer(&ask("check", "votes task"), 10, "violated: agreement", "leader/");
 
-    assert_answer(&ask("check --guided 2", "votes"), 0, "no-violation", "order of writes");
+    assert_answer(&ask("check --guided 2", "votes"), 0, "no-violation", "before it sends");
     let without_restarts = ask("check --guided 2 --assume crash-stop -v", "votes");
     assert_answer(&without_restarts, 0, "no-violation", "Assumed");
     assert!(!without_restarts.out.contains("before it sends"), "{without_restarts:#?}");
