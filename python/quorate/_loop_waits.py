@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from ._awaitables import Awaitable
 from ._errors import Place, ProtocolError
 from ._loop_timers import Timers
-from ._places import free_name, running_place
+from ._places import free_name, running_frames, running_place
 from ._surroundings import Surroundings
 from ._tasks import Reply, Request
 
@@ -40,6 +40,27 @@ class Resumable(NamedTuple):
     condition: Callable[[], Any]
     #: Whether no time passes before it under synchrony.
     is_prompt: bool
+
+
+_NOT_DECODED = (
+    "This client has decode_responses=True, but gets bytes, because its execute_command was "
+    "replaced. Give it a q.role(quorate.redis.Server) with quorate.redis.connect."
+)
+
+
+def _skips_decoding(awaitable: Awaitable) -> bool:
+    """Returns true for a call that stands in for the method in which redis-py decodes a reply."""
+    if [method for _, method, _ in awaitable.calls] != ["execute_command"]:
+        return False
+    frame = next(running_frames(), None)
+    pool = getattr(frame and frame.f_locals.get("self"), "connection_pool", None)
+    return bool(getattr(pool, "connection_kwargs", {}).get("decode_responses"))
+
+
+def _has_bytes(reply: Any) -> bool:
+    if isinstance(reply, list | tuple | set | dict):
+        return any(map(_has_bytes, reply.items() if isinstance(reply, dict) else reply))
+    return isinstance(reply, bytes)
 
 
 class Waits:
@@ -68,7 +89,7 @@ class Waits:
 
     def note_made(self, awaitable: Awaitable) -> None:
         """Notes that something is yet to be awaited. Any task may do that, in any later step."""
-        awaitable.runner = self.wait
+        awaitable.runner = self._wait_for_text if _skips_decoding(awaitable) else self.wait
         awaitable.place = running_place()
         message = "This is never awaited, so it does nothing. Write await before it."
         error = ProtocolError(message, awaitable.place)
@@ -123,6 +144,13 @@ class Waits:
                 self.calls.pop(number, None)
             if timer:
                 timer.cancel()
+
+    async def _wait_for_text(self, awaited: Awaitable) -> Any:
+        """Waits for a reply that a real client would have decoded, and refuses one with bytes."""
+        reply = await self.wait(awaited)
+        if _has_bytes(reply):
+            self._world.step.refuse(_NOT_DECODED, awaited.place)
+        return reply
 
     async def until(
         self, name: str, condition: Callable[[], Any], is_prompt: bool, future: Any = None

@@ -21,7 +21,7 @@ REFUSAL = (
     "and a check would try only one. Loop over sorted(...) of it."
 )
 
-_SET_ITERATOR = type(iter(set()))
+_SET_ITERATOR: type = type(iter(set()))
 
 #: What may stand between a coroutine and the iterator of its loop. A frame does before Python 3.11.
 _WRAPPERS = (types.FrameType, enumerate, zip, map, filter, types.GeneratorType)

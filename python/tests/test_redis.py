@@ -25,7 +25,6 @@ class Client(q.Protocol, n=1, f=0):
 
 
 def test_a_client_decodes_its_replies():
-    # With `execute_command` replaced, `get` returned bytes, so the faulty release never ran.
     class Worker(Client, n=2, f=0):
         has_freed_another = False
 
@@ -39,6 +38,20 @@ def test_a_client_decodes_its_replies():
             assert not self.has_freed_another
 
     assert q.check(Worker, require="frees-only-its-own").violated == ["frees-only-its-own"]
+
+
+def test_a_client_whose_decoding_is_cut_out_is_refused():
+    class Reader(Client):
+        server = q.role(fakeredis.FakeRedis)
+
+        async def on_input(self):
+            client = redis.asyncio.Redis(decode_responses=True)
+            client.execute_command = self.server.execute_command
+            await client.set("lock", "me")
+            assert await client.get("lock") != "me"
+
+    with pytest.raises(q.ProtocolError, match="gets bytes"):
+        q.check(Reader)
 
 
 class Pusher(Client):
