@@ -463,8 +463,13 @@ fn searched_outcomes(question: &Question) -> BTreeSet<Logs> {
         true
     });
     let verdict = subject.check(question).expect("the question is valid");
-    assert_eq!(verdict.outcome, Outcome::Proved, "{verdict}");
-    seen.lock().expect("no thread panics").clone()
+    let outcomes = seen.lock().expect("no thread panics").clone();
+
+    // If the boots are the only steps, no step changes what the invariant reads.
+    let only_boots = outcomes.iter().all(|logs| logs.iter().all(|log| log.len() == 1));
+    let expected = if only_boots { Outcome::NotTested } else { Outcome::Proved };
+    assert_eq!(verdict.outcome, expected, "{verdict}");
+    outcomes
 }
 
 #[test]
