@@ -68,10 +68,12 @@ pub(crate) fn sides(
     }
     running.sort_by_key(|(.., order)| order.rank);
 
+    // A timer that is alone can start at the end of its step, which then ends earlier.
+    let has_other_timer = running.iter().filter(|(.., order)| !order.follows_effect).count() > 1;
+
     let mut sides = Vec::new();
-    for (index, &(position, is_relative, order)) in running.iter().enumerate() {
+    for (position, is_relative, order) in running {
         let precedes_reading = order.readings < readings;
-        let precedes_timer = running[index + 1..].iter().any(|later| !later.2.follows_effect);
         // Unless delays are bounded, a pause before a message is the same as a slow message.
         let delays_message = order.precedes_send && has_bounded_delays;
 
@@ -83,7 +85,7 @@ pub(crate) fn sides(
             (TimeBound::Any, _) => continue,
             (_, true) if order.precedes_send => Side::Either,
             (_, true) => Side::Future,
-            _ if is_relative && (precedes_reading || precedes_timer || delays_message) => {
+            _ if is_relative && (precedes_reading || has_other_timer || delays_message) => {
                 Side::Past(order.readings)
             }
             _ => continue,

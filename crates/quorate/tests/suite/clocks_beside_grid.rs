@@ -12,6 +12,10 @@ use quorate_seeds::seeds;
 const HANDLERS: usize = 4;
 const DELAY_MS: i64 = 2;
 
+/// Cases with an outcome that needs a late boot, a resolution, a pause between two timers, one
+/// between a message and a timer, and one after the last timer.
+const NEEDY_SEEDS: [u64; 5] = [2, 44, 77, 3142, 8149];
+
 /// For each process, the handlers that it has run, each with the answer to its comparison.
 type Logs = [Vec<(u8, bool)>; 2];
 
@@ -475,7 +479,7 @@ fn searched_outcomes(question: &Question) -> BTreeSet<Logs> {
 #[test]
 fn the_search_has_the_outcomes_of_a_brute_force() {
     let mut counts = [0; 3];
-    for seed in seeds(12, 150) {
+    for seed in seeds(12, 150).chain(NEEDY_SEEDS) {
         let case = Case::new(seed);
         let question = case.question(seed);
         let real =
