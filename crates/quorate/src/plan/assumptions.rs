@@ -49,10 +49,6 @@ const LEAST_WORK: Work = Work::STATE.times(50_000);
 /// The least number of new local steps that one test can pay for, however slow they are.
 const LEAST_STEPS: u64 = 2_500;
 
-/// One test gets this fraction of the work that the question has had so far.
-const SHARE: u64 = 25;
-const SHARE_WITH_CLOCKS: u64 = 2;
-
 /// The bound on timeouts of a bounded check that does not name one.
 const USUAL_TIMEOUTS: Max<u8> = Max::Count(2);
 
@@ -76,16 +72,15 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
     }
     let proofs = proofs(&verdict, &evidence);
     let least = LEAST_WORK.max(Work::STATE.times(LEAST_STEPS * asked.capabilities.handler_cost));
-    // A lease that a pause or drift breaks is the very bug that a check with clocks is about.
-    let share = if asked.clocks().is_some() { SHARE_WITH_CLOCKS } else { SHARE };
-    let work = scheduler.ledger.work().divided_by(share).max(least);
+    let done = scheduler.ledger.work();
+    let work_for = |rule| done.divided_by(share(asked, rule)).max(least);
 
     let mut needless = Vec::new();
     for &rule in verdict.extent.rules.iter().filter(|rule| undeclared.contains(rule)) {
         if report(Progress::Doubt(rule)) {
             scheduler.stop(Stop::HALT);
         }
-        match test_rules(scheduler, &[rule], &proofs, work)? {
+        match test_rules(scheduler, &[rule], &proofs, work_for(rule))? {
             Some(AssumptionTest::Needless(_)) => needless.push(rule),
             assumption_test => {
                 scheduler.accept(Evidence { assumption_test, ..Evidence::new(asked) });
@@ -97,7 +92,7 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
     // rules leave the verdict only if the proof holds without all of them at once.
     let are_needless_together = needless.len() <= 1
         || matches!(
-            test_rules(scheduler, &needless, &proofs, work)?,
+            test_rules(scheduler, &needless, &proofs, work_for(needless[0]))?,
             Some(AssumptionTest::Needless(_))
         );
     if are_needless_together {
@@ -105,6 +100,18 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
         scheduler.accept(Evidence { assumption_test, ..Evidence::new(asked) });
     }
     Ok(())
+}
+
+/// The test of a rule gets this fraction of the work that the question has had so far.
+fn share(asked: &Experiment, rule: Assumption) -> u64 {
+    match rule {
+        _ if asked.clocks().is_none() => 25,
+        // Each of these matters from the first readings, restart or boots on, so the search meets
+        // its counterexample early.
+        Assumption::DistinctReadings | Assumption::NoClockJumps | Assumption::BootTogether => 5,
+        // A lease that a pause or drift breaks is the very bug that a check with clocks is about.
+        _ => 2,
+    }
 }
 
 /// Returns true if a requirement is tried without a rule.
