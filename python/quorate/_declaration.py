@@ -432,6 +432,8 @@ class Declaration:
         #: Whether the class declares it.
         self.has_delay = False
         self.delay_ticks = _DELAY_MS * 1000
+        #: The class whose `delay` would be the declaration, if the class bounded delays.
+        self._owner_of_idle_delay: type | None = None
         owner: Any = next((base for base in author.__mro__ if "delay" in vars(base)), None)
         if owner is None or self.in_rounds:
             return
@@ -439,9 +441,17 @@ class Declaration:
         delay = vars(owner)["delay"]
         is_timely = {self.timing, getattr(owner, "timing", self.timing)} != {"asynchronous"}
         _, is_assigned = own_uses(author, "delay")
-        is_data = isinstance(delay, int | float | str | tuple | list | timedelta | Fraction)
-        if not (is_timely and is_data) or is_assigned:
+        kinds = int | float | str | tuple | list | timedelta | Fraction | Parameter
+        if is_assigned or not isinstance(delay, kinds):
             return
+        if not is_timely:
+            self._owner_of_idle_delay = owner
+            return
+
+        if isinstance(delay, Parameter):
+            message = f"{owner.__name__}.delay cannot be a parameter, because it bounds delays."
+            advice = "Write a number and vary it with --delay, or rename the attribute."
+            raise ProtocolError(f"{message} {advice}", line_of_attribute(owner, "delay"))
 
         ticks = ticks_of(delay)
         if not ticks:
@@ -450,6 +460,14 @@ class Declaration:
             raise ProtocolError(f"{message} {advice}", line_of_attribute(owner, "delay"))
         self.has_delay = True
         self.delay_ticks = ticks
+
+    def refuse_ignored_delay(self, ticks: int) -> None:
+        """Refuses a `delay` of the class if a question has bounded delays by the usual `ticks`."""
+        owner = self._owner_of_idle_delay
+        if owner is not None and ticks == self.delay_ticks:
+            message = f"{owner.__name__}.delay bounds delays only beside a timing in the class."
+            advice = "Declare the timing there, pass --delay, or rename the attribute."
+            raise ProtocolError(f"{message} {advice}", line_of_attribute(owner, "delay"))
 
     def _read_clocks(self) -> None:
         """Reads the bounds on clocks. A class that calls `self.now` has the usual ones."""

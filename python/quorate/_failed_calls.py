@@ -20,12 +20,17 @@ _TEXT = "the connection has failed"
 REFUSED = ConnectionRefusedError(_TEXT)
 RESET = ConnectionResetError(_TEXT)
 
-#: Code that names one of these expects a call to fail, wherever the name stands: in an `except`, in
-#: `contextlib.suppress`, or in a tuple of the errors after which it tries again.
-_NAMES = {"ConnectionError", "ConnectionRefusedError", "ConnectionResetError", "OSError", "IOError"}
+#: Code that names one of these can catch such an error, wherever the name stands: in an `except`,
+#: in `contextlib.suppress`, or in a tuple of the errors after which it tries again.
+_NAMES = {
+    *("ConnectionError", "ConnectionRefusedError", "ConnectionResetError"),
+    *("OSError", "IOError", "EnvironmentError"),
+    *("Exception", "BaseException", "ExceptionGroup", "BaseExceptionGroup"),
+    "RedisError",
+}
 
-#: These catch such an error too, but they are also the bases of the user's own exceptions.
-_BROAD_NAMES = {"Exception", "BaseException"}
+#: The retries of tenacity, which follow every exception unless they have the keyword `retry`.
+_RETRIES = {"retry", "AsyncRetrying"}
 
 
 def is_failed_call(error: BaseException) -> bool:
@@ -38,32 +43,40 @@ def handles_failed_calls(functions: Iterable[types.FunctionType], sources: Sourc
     for file in sorted({function.__code__.co_filename for function in functions}):
         # A file without source gets no proof, so it needs no test of an assumption.
         source = sources.of_file(file)
-        if source and any(map(_expects_failure, ast.walk(source.tree))):
+        if source and _has_handler(source.tree):
             return True
     return False
 
 
-def _expects_failure(node: ast.AST) -> bool:
+def _has_handler(tree: ast.AST) -> bool:
+    # A class of exceptions catches nothing where it is only raised, extended or named as a type.
+    harmless: list[ast.AST | None] = []
+    for node in ast.walk(tree):
+        match node:
+            case ast.Raise(ast.Call(raised) | raised):
+                harmless.append(raised)
+            case ast.ClassDef(bases=bases):
+                harmless += bases
+            case ast.arg(annotation=annotation) | ast.AnnAssign(annotation=annotation):
+                harmless += ast.walk(annotation) if annotation else ()
+
+    skipped = set(map(id, harmless))
+    return any(_can_catch(node) for node in ast.walk(tree) if id(node) not in skipped)
+
+
+def _can_catch(node: ast.AST) -> bool:
     match node:
-        case ast.Name(name) | ast.Attribute(attr=name):
+        case ast.Attribute(ast.Name("socket" | "os" | "select"), "error"):
+            return True
+        case ast.Name(name) | ast.Attribute(attr=name) | ast.alias(name):
             return name in _NAMES
+        case ast.ExceptHandler(None) | ast.Call(ast.Attribute(attr="exception"), []):
+            return True
         case ast.keyword("return_exceptions", value):
             return not (isinstance(value, ast.Constant) and not value.value)
-        case ast.Try(body, handlers) if _waits(body):
-            return any(_catches_all(handler.type) for handler in handlers)
-        case ast.With(items, body) if _waits(body):
-            calls = [item.context_expr for item in items if isinstance(item.context_expr, ast.Call)]
-            caught = [name for call in calls if last_name(call) == "suppress" for name in call.args]
-            return any(map(_catches_all, caught))
+        case ast.Call(keywords=keywords) if last_name(node) in _RETRIES:
+            return all(keyword.arg != "retry" for keyword in keywords)
+        case ast.AsyncFunctionDef(decorator_list=decorators):
+            plain = [it for it in decorators if not isinstance(it, ast.Call)]
+            return any(last_name(decorator) in _RETRIES for decorator in plain)
     return False
-
-
-def _waits(statements: list[ast.stmt]) -> bool:
-    nodes = (node for statement in statements for node in ast.walk(statement))
-    return any(isinstance(node, ast.Await | ast.AsyncWith | ast.AsyncFor) for node in nodes)
-
-
-def _catches_all(caught: ast.expr | None) -> bool:
-    if caught is None:
-        return True
-    return any(isinstance(node, ast.Name) and node.id in _BROAD_NAMES for node in ast.walk(caught))

@@ -397,6 +397,7 @@ impl Class {
         let raised =
             verdict.requirements.iter().find(|judged| judged.required.name == "no-exception");
         let because = raised.and_then(|judged| Some(&judged.witness.as_ref()?.because));
+        self.refuse_ignored_delay(verdict)?;
         let facts = (verdict.outcome.word(), self.session.largest_counter(), because);
         let notes_of_subject: Vec<String> =
             Python::attach(|py| self.subject.call_method1(py, "conclude", facts)?.extract(py))?;
@@ -414,6 +415,17 @@ impl Class {
         notes.extend(notes_of_subject);
         notes.extend(self.explain_size(verdict)?);
         Ok(notes)
+    }
+
+    /// Refuses a clean verdict for bounded delays that has ignored the attribute `delay`.
+    fn refuse_ignored_delay(&self, verdict: &Verdict) -> PyResult<()> {
+        let timely = verdict.asked.model().filter(|model| model.timing != Timing::Asynchronous);
+        let Some(model) = timely.filter(|_| verdict.outcome != Outcome::Violated) else {
+            return Ok(());
+        };
+        Python::attach(|py| {
+            self.subject.call_method1(py, "refuse_ignored_delay", (model.delay_ticks,)).map(drop)
+        })
     }
 
     /// Says what multiplies the states, if they are too many for a proof.

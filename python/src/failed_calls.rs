@@ -1,6 +1,6 @@
 //! Lets a call of a service fail with an error of its connection (`_failed_calls.py`).
 //!
-//! The error travels like a reply, and the service decides on it. So it means the same to a caller
+//! The error comes from the service, like any reply. So it means the same to a caller
 //! whether that is compiled or replayed. The decision is random, so that a caller which tries again
 //! succeeds in the end.
 
@@ -10,54 +10,69 @@ use crate::problems::PythonProblem;
 use crate::state::Attributes;
 use crate::tree::Tree;
 
-/// Returns the fields of a `Request` or a `Reply` of `_tasks.py`, if the message has that class.
-/// The first two are the number of the call and its method.
-fn fields<'t>(message: &'t Tree, name: &str) -> Option<&'t [Tree]> {
+/// Stands before the method in the message by which a connection breaks. No method has such a name.
+const BREAKS: &str = "connection breaks during ";
+
+/// Returns the number and the method of a call, if the message is a `Request` of `_tasks.py` that
+/// can fail. One without a number wants no reply, so its caller cannot see it fail.
+fn call_of<'t, Q: PythonProblem>(
+    message: &'t Tree,
+    cx: &Context<'_, Attributes<Q>>,
+) -> Option<(&'t Tree, &'t str)> {
+    if !cx.config.0.fails_calls {
+        return None;
+    }
     let [Tree::Class(class), content] = message.children() else { return None };
-    (class.key.split('#').next() == Some(name)).then(|| content.children())
+    let [number, method, _] = content.children() else { return None };
+    let is_request = class.key.split('#').next() == Some("(request)");
+    (is_request && *number != Tree::None).then(|| (number, method.text()))
 }
 
-/// Returns a failed reply like `template`, for the call with these fields.
-fn reply_to(call: &[Tree], template: &Tree) -> Tree {
-    let [class, content] = template.children() else { unreachable!("a reply is an object") };
-    let fields = call[..2].iter().chain(&content.children()[2..]).cloned().collect();
+/// Returns a request or a reply like `template`, with another number and method.
+fn with_call(template: &Tree, number: &Tree, method: &str) -> Tree {
+    let [class, content] = template.children() else { unreachable!("it is an object") };
+    let mut fields = vec![number.clone(), Tree::Text(method.into())];
+    fields.extend_from_slice(&content.children()[2..]);
+
     let kind = |tree: &Tree| tree.kind().expect("it has children");
     Tree::node(kind(template), vec![class.clone(), Tree::node(kind(content), fields)])
 }
 
-/// Decides whether a request fails before its service runs it, and if so tells the caller.
+/// Decides whether the connection breaks while a request that has just been sent is under way.
+///
+/// The break travels beside the request, and the service answers it with a reset. So the caller may
+/// get that error before the service runs the request, or afterwards in place of the reply.
+pub(crate) fn may_reset<Q: PythonProblem>(
+    service: Process,
+    message: &Tree,
+    cx: &mut Context<'_, Attributes<Q>>,
+) {
+    if let Some((number, method)) = call_of(message, cx)
+        && cx.choose(2) == 1
+    {
+        cx.send(service, with_call(message, number, &format!("{BREAKS}{method}")));
+    }
+}
+
+/// Decides whether a request fails without being run, and if so tells the caller.
 pub(crate) fn fails_unserved<Q: PythonProblem>(
     caller: Process,
     message: &Tree,
     cx: &mut Context<'_, Attributes<Q>>,
 ) -> bool {
-    let table = &cx.config.0;
-    if !table.fails_calls {
-        return false;
-    }
-    // A request without a number wants no reply, so its caller cannot see it fail.
-    let Some(call) = fields(message, "(request)").filter(|call| call[0] != Tree::None) else {
-        return false;
+    let Some((number, method)) = call_of(message, cx) else { return false };
+    let [refused, reset] = &cx.config.0.declaration.failed_replies[..] else {
+        unreachable!("a class with this parameter has both replies");
     };
 
-    let failures = &table.declaration.failed_replies;
-    let Some(way) = cx.choose(1 + failures.len() as u32).checked_sub(1) else { return false };
-    cx.send(caller, reply_to(call, &failures[way as usize].get().0));
+    let (failure, method) = match method.strip_prefix(BREAKS) {
+        Some(method) => (reset, method),
+        None => match cx.choose(3) {
+            0 => return false,
+            1 => (refused, method),
+            _ => (reset, method),
+        },
+    };
+    cx.send(caller, with_call(&failure.get().0, number, method));
     true
-}
-
-/// Returns a message as it is sent. In place of a reply, its caller may get a reset connection.
-pub(crate) fn as_sent<Q: PythonProblem>(
-    message: &Tree,
-    cx: &mut Context<'_, Attributes<Q>>,
-) -> Tree {
-    let table = &cx.config.0;
-    if table.fails_calls
-        && let Some(call) = fields(message, "(reply)")
-        && cx.choose(2) == 1
-    {
-        let reset = table.declaration.failed_replies.last().expect("calls can fail");
-        return reply_to(call, &reset.get().0);
-    }
-    message.clone()
 }

@@ -198,8 +198,8 @@ fn step_with_draws<Q: PythonProblem>(
 fn apply_effect<Q: PythonProblem>(effect: &[Tree], cx: &mut Context<'_, Attributes<Q>>) {
     match (effect[0].text(), &effect[1..]) {
         ("send", [to, message]) => {
-            let message = failed_calls::as_sent(message, cx);
-            cx.send(process(to), message);
+            cx.send(process(to), message.clone());
+            failed_calls::may_reset(process(to), message, cx);
         }
         ("broadcast", [message]) => cx.broadcast(message.clone()),
         ("output", [output]) => cx.output(Q::output(output)),
@@ -339,7 +339,7 @@ impl<Q: PythonProblem> Protocol for Attributes<Q> {
         }
 
         // A handler that waits for a condition goes on in the end, if the condition stays true.
-        for (attribute, fairness) in [(RESUMABLE, Fairness::Weak), (OPTIONAL, Fairness::Unfair)] {
+        for (attribute, fairness) in [(RESUMABLE, Fairness::OfTask), (OPTIONAL, Fairness::Unfair)] {
             for name in self.0.attribute(attribute).map_or(&[][..], Tree::children) {
                 offer(name.text(), fairness);
             }

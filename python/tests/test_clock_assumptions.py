@@ -266,3 +266,23 @@ def test_a_delay_that_handlers_assign_is_an_ordinary_attribute():
             await Pinger.on_input(self)
 
     assert q.check(Backoff).proved
+
+
+def test_a_delay_that_cannot_be_the_declaration_gives_no_proof_for_the_usual_bound():
+    class Varied(Pinger):
+        delay = q.parameter(500)
+
+        def invariant_positive(self):
+            return self.delay > 0
+
+    class Untimed(q.Protocol, n=1, f=0):
+        server, assumes, delay = q.role(Pinged), ["no-pauses"], 50
+
+        async def on_input(self):
+            assert await q.timeout(self.server.ping(), ms=self.delay) is None
+
+    with pytest.raises(q.ProtocolError, match="cannot be a parameter"):
+        q.check(Varied)
+    with pytest.raises(q.ProtocolError, match="only beside a timing"):
+        q.check(Untimed, timing="synchronous")
+    assert q.check(Untimed, timing="synchronous", delay="20ms").proved

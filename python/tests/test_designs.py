@@ -230,6 +230,21 @@ def test_a_choice_that_changes_nothing_does_not_take_a_fair_action(fair, jobs, o
     assert q.check(Jobs).outcome == outcome
 
 
+def test_a_task_may_choose_to_spin_for_ever():
+    class Polling(q.Protocol, n=1, f=0):
+        is_done = False
+
+        async def on_input(self):
+            while not self.any_of([True, False]):
+                await q.sleep()
+            self.is_done = True
+
+        def eventually_always_done(self):
+            return self.is_done
+
+    assert q.check(Polling).violated == ["done"]
+
+
 def test_a_fair_action_may_always_choose_an_effect_that_does_not_help():
     class Dithering(q.Protocol, n=1, f=0):
         is_done = is_left = False

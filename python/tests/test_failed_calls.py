@@ -2,10 +2,13 @@
 
 import asyncio
 import contextlib
+import sys
+import textwrap
 
 import pytest
 
 import quorate as q
+from quorate._loading import load
 
 
 class Bank(q.Service):
@@ -110,6 +113,98 @@ def test_liveness_needs_a_handler_that_tries_again():
 
     assert "only if no call fails" in str(q.check(GivingUp))
     assert q.check(Persistent).proved
+
+
+def test_a_call_may_be_run_after_its_connection_was_reset():
+    class Overwriting(q.Protocol, n=1, f=0):
+        store, links, is_done = q.role(q.services.KeyValueStore), "reliable", False
+
+        async def on_input(self):
+            try:
+                await self.store.put("key", "old")
+            except ConnectionError:
+                pass
+            await self.store.put("key", "new")
+            self.is_done = True
+
+        def invariant_last_write_wins(self, store):
+            return not self.is_done or store.data["key"] == "new"
+
+    assert "only if no call fails" in str(q.check(Overwriting))
+    failing = q.check(Overwriting, set={"calls_fail": 1})
+    assert q.replay(Overwriting, failing).violated == ["last-write-wins"]
+
+
+SHOP = """
+import asyncio, contextlib, socket
+import tenacity
+import quorate as q
+
+class Declined(Exception):
+    pass
+
+class Bank(q.Service):
+    charges = 0
+    def charge(self): self.charges += 1
+    def invariant_once(self): return self.charges <= 1
+
+class Shop(q.Protocol, n=1, f=0):
+    bank, links = q.role(Bank), "reliable"
+    async def on_input(self): await pay(self.bank)
+"""
+
+HANDLERS = {
+    "alias": """
+        async def pay(bank):
+            try: await bank.charge()
+            except socket.error: await bank.charge()
+    """,
+    "argument": """
+        async def pay(bank, errors=(Exception,)):
+            try: await bank.charge()
+            except errors: await bank.charge()
+    """,
+    "context": """
+        @contextlib.asynccontextmanager
+        async def again(bank):
+            try: yield
+            except Exception: await bank.charge()
+
+        async def pay(bank):
+            async with again(bank): await bank.charge()
+    """,
+    "task": """
+        async def pay(bank):
+            task = asyncio.create_task(bank.charge())
+            await asyncio.wait([task])
+            if task.exception(): await bank.charge()
+    """,
+    "tenacity": """
+        @tenacity.retry(stop=tenacity.stop_after_attempt(2), reraise=True)
+        async def pay(bank): await bank.charge()
+    """,
+}
+if sys.version_info >= (3, 11):
+    HANDLERS["group"] = """
+        async def pay(bank):
+            try:
+                async with asyncio.TaskGroup() as group: group.create_task(bank.charge())
+            except* Exception: await bank.charge()
+    """
+
+
+@pytest.mark.parametrize("name", HANDLERS)
+def test_a_handler_is_recognised_however_it_is_written(name, tmp_path):
+    file = tmp_path / "shop.py"
+    file.write_text(SHOP + textwrap.dedent(HANDLERS[name]))
+    assert "only if no call fails" in str(q.check(load(str(file), "Shop")))
+
+
+def test_code_without_a_handler_is_not_tried_with_failing_calls(tmp_path):
+    file = tmp_path / "shop.py"
+    file.write_text(SHOP + "async def pay(bank): await bank.charge()")
+    verdict = q.check(load(str(file), "Shop"))
+    assert verdict.proved and "no call fails" not in verdict.assumes
 
 
 def test_a_design_can_assume_that_no_call_fails():

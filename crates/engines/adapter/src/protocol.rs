@@ -540,7 +540,7 @@ impl Protocol for Member {
     }
 
     fn actions(&self, _: &Context<'_, Self>) -> Vec<Action<Text>> {
-        self.tasks.iter().map(|id| Action { id: id.clone(), fairness: Fairness::Weak }).collect()
+        self.tasks.iter().map(|id| Action { id: id.clone(), fairness: Fairness::OfTask }).collect()
     }
 
     fn observations(config: &Config, _: Group) -> Facts {

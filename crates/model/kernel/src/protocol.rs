@@ -364,6 +364,10 @@ pub enum Fairness {
     Weak,
     /// The action is taken if it is enabled again and again, even if it never stays enabled.
     Strong,
+    /// A task of an interpreter goes on. That is weakly fair, but unlike an action, the task has
+    /// taken its step even if its choices lead it back to the same state.
+    #[doc(hidden)]
+    OfTask,
 }
 
 impl<T> Action<T> {

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use quorate_kernel::{
-    ByzantineContext, Effects, Footprint, OutputOf, Process, Protocol, Randomness, RecordOf,
-    TimerCommand, engine,
+    ByzantineContext, Effects, Fairness, Footprint, OutputOf, Process, Protocol, Randomness,
+    RecordOf, TimerCommand, engine,
 };
 use quorate_simulator::semantics::HandlerEvent;
 use rustc_hash::FxHashSet;
@@ -228,7 +228,9 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
             event => {
                 let mut executions = self.event_executions(local_state, up, event);
                 if let ProcessEvent::Timer { timer, .. } = event
-                    && P::as_action(timer).is_some_and(|action| action.is_fair())
+                    && P::as_action(timer).is_some_and(|action| {
+                        matches!(action.fairness, Fairness::Weak | Fairness::Strong)
+                    })
                 {
                     drop_idle_choices(&mut executions, up);
                 }
