@@ -322,7 +322,7 @@ class Step:
         self.timer_starts += 1
         return sends, kinds.count("output"), readings, self.timer_starts
 
-    def set_timer(self, name: Any, ms: Any, at: Any, start: TimerStart) -> None:
+    def add_timer(self, name: Any, ms: Any, at: Any, start: TimerStart) -> None:
         """Sets a timer for the instant `at`, or if that is `None`, for the duration `ms`."""
         if at is not None:
             deadline = timer_deadline(at)
@@ -824,7 +824,7 @@ class Protocol(Base):
         step = self._quorate
         if (ms is None) == (at is None):
             raise TypeError("set_timer takes either a duration ms or a deadline at")
-        step.set_timer(name, ms, at, step.timer_start())
+        step.add_timer(name, ms, at, step.timer_start())
 
     def set_timer_between(self, name: Any, min_ms: int, max_ms: int) -> None:
         """Starts or restarts a timer, for a random number of milliseconds, both ends included.

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
+import os
 import sys
 import threading
 import time
@@ -70,7 +71,8 @@ class _ProgressLine:
 
     def __init__(self) -> None:
         is_terminal = sys.stderr is not None and sys.stderr.isatty()
-        self.is_watched = is_terminal or "ipykernel" in sys.modules
+        is_wanted = os.environ.get("QUORATE_PROGRESS") != "off"
+        self.is_watched = is_wanted and (is_terminal or "ipykernel" in sys.modules)
         self.started = time.monotonic()
         #: The length of the line that is on the screen.
         self.width = 0

@@ -663,7 +663,7 @@ class Tasks:
         new_timers[_timer(name, wait.kind)] = timed
         for timer, (awaited, start) in new_timers.items():
             if awaited.has_timer:
-                self.step.set_timer(timer, awaited.ms, awaited.at, start)
+                self.step.add_timer(timer, awaited.ms, awaited.at, start)
         self.waits[name] = wait
 
     def _leave(

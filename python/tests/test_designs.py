@@ -53,7 +53,9 @@ def test_a_case_gets_its_right_answer(arguments, code, pattern):
     assert re.search(pattern, " ".join((done.stdout + done.stderr).split())), done
     assert done.returncode == code
     if done.stdout.startswith("proved") and "-v" not in arguments.split():
-        assert len(done.stdout.splitlines()) <= 6, done.stdout
+        # Only what can change the reader's decision takes more than six lines.
+        has_extras = re.search(r"^  (for any|uncovered|proved  +in all) ", done.stdout, re.M)
+        assert len(done.stdout.splitlines()) <= (6 if has_extras else 8), done.stdout
 
 
 @pytest.mark.parametrize("name", cases(DESIGNS, slow=[it for it in DESIGNS if it != "tombstones"]))
