@@ -47,7 +47,7 @@ struct Subject {
     declaration: Arc<Declaration>,
 }
 
-/// The fields of a `Model` of `_handlers.py`: whether links duplicate, processes restart, retries
+/// The fields of a `Model` of `_handlers.py`: whether replies repeat, processes restart, retries
 /// are merged and timing is synchronous, the number of requests that may be made again, and whether
 /// a replayed process gets several requests.
 type Model = (bool, bool, bool, bool, u64, bool);
@@ -65,7 +65,9 @@ fn model_of(declaration: &Declaration, setup: &Setup) -> Result<Model, String> {
     let merges_retries = setup.duplicates && setup.asynchronous;
     let repeatable = if repeats && setup.restarts { requests } else { 0 };
     let has_many = declaration.has_replay && requests > 1;
-    Ok((setup.duplicates, setup.restarts, merges_retries, setup.synchronous, repeatable, has_many))
+    // A call whose connection breaks gets both an error and its reply.
+    let has_duplicates = setup.duplicates || setup.number(CALLS_FAIL, 0, 0, 1)? == 1;
+    Ok((has_duplicates, setup.restarts, merges_retries, setup.synchronous, repeatable, has_many))
 }
 
 /// Returns the function that configures a class. `finish` gets the table and the number of rounds.

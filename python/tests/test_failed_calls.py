@@ -135,6 +135,24 @@ def test_a_call_may_be_run_after_its_connection_was_reset():
     assert q.replay(Overwriting, failing).violated == ["last-write-wins"]
 
 
+def test_the_reply_to_a_failed_call_does_not_answer_the_next_one():
+    class Echo(q.Service):
+        def echo(self, text):
+            return text
+
+    class Asking(q.Protocol, n=1, f=0):
+        server, links = q.role(Echo), "reliable"
+
+        async def on_input(self):
+            for text in "first", "second":
+                try:
+                    assert await self.server.echo(text) == text
+                except ConnectionError:
+                    pass
+
+    assert q.check(Asking, set={"calls_fail": 1}).proved
+
+
 SHOP = """
 import asyncio, contextlib, socket
 import tenacity

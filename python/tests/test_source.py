@@ -182,6 +182,9 @@ class Election(q.Protocol, n=2):
 
     def on_input(self, value):
         self.decide(value)
+
+    def on_message(self, sender, message):
+        pass
 """
     assert "proved" in q.check(imported(save(source)).Election).requirements.values()
 
