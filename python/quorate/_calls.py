@@ -10,19 +10,21 @@ thousand methods `run` each call `run`, that makes two thousand edges, and not a
 from __future__ import annotations
 
 import collections
+import functools
 import inspect
+import sys
 import types
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from ._graphs import Summaries
-from ._inspection import Inspection, closure
+from ._inspection import Inspection, closure, defaults_of, local_imports
 from ._source import with_nested
 
 #: The attributes by which decorators and descriptors lead to the functions that they call.
 _WRAPPED = ("__wrapped__", "__func__", "fget", "fset", "func", "dispatcher", "registry")
 
-#: The name of a member of the user's classes, or the address of an object.
+#: The name of a member of the user's classes or objects, or the address of an object.
 _Node = str | int
 
 
@@ -64,6 +66,15 @@ class Calls:
         for base in {base for cls in others for base in (*cls.__mro__, *inspect.getmro(type(cls)))}:
             for name, member in vars(base).items():
                 self._members[name].append(member)
+        for name, value in inspection.fields:
+            self._members[name].append(value)
+
+        #: The modules among those members, by name and by address.
+        self._modules: dict[str, dict[int, Any]] = collections.defaultdict(dict)
+        for name, members in self._members.items():
+            for member in members:
+                if isinstance(member, types.ModuleType):
+                    self._modules[name][id(member)] = member
 
     def classes_with(self, method: types.FunctionType) -> dict[type, type]:
         """Returns each class of processes that has a method, with its base that defines that."""
@@ -139,11 +150,21 @@ class Calls:
         """Returns what a function's names may mean as globals, in modules, or in base classes."""
         things = [function.__globals__.get(name) for name in names]
 
-        # The function may write `module.f()` or `Base.m()`.
-        holders: list[Any] = [thing for thing in things if isinstance(thing, types.ModuleType)]
-        holders += [base for name in names for base in self._bases.get(name, ())]
-        for holder in holders:
-            things += [vars(holder).get(name) for name in names]
+        # The function may write `Base.m()`.
+        for base in (base for name in names for base in self._bases.get(name, ())):
+            things += [vars(base).get(name) for name in names]
+
+        # It may write `module.f()` or `package.module.f()`, wherever it has got the module from.
+        candidates = [*things, *_parts_of(function)]
+        candidates += [sys.modules.get(name) for name, _ in local_imports(function)]
+        candidates += [module for name in names for module in self._modules.get(name, {}).values()]
+        seen = set()
+        for candidate in candidates:
+            if isinstance(candidate, types.ModuleType) and id(candidate) not in seen:
+                seen.add(id(candidate))
+                members = [vars(candidate).get(name) for name in names]
+                things += members
+                candidates += members
 
         if "super" in names:
             for cls, owner in self.classes_with(function).items():
@@ -152,14 +173,16 @@ class Calls:
 
 
 def _parts_of(thing: Any) -> list[Any]:
-    """Returns what a function wraps, or the functions of a property, or the items of a table."""
+    """Returns what a function wraps or keeps, the functions of a property, or a table's items."""
     parts: list[Any] = []
     if isinstance(thing, types.FunctionType):
-        parts += closure(thing).values()
+        parts += [*closure(thing).values(), *defaults_of(thing)]
+    elif isinstance(thing, functools.partial | functools.partialmethod):
+        parts += [*thing.args, *thing.keywords.values()]
 
     if isinstance(thing, Mapping):
-        parts += thing.values()
-    elif isinstance(thing, list | tuple):
+        parts += [*thing, *thing.values()]
+    elif isinstance(thing, list | tuple | set | frozenset | collections.deque):
         parts += thing
     elif callable(thing) or hasattr(type(thing), "__get__"):
         parts += [getattr(thing, name, None) for name in _WRAPPED]

@@ -25,6 +25,7 @@ import dis
 import enum
 import functools
 import importlib
+import importlib.util
 import inspect
 import os
 import sys
@@ -116,6 +117,35 @@ def instructions(code: types.CodeType) -> Iterator[tuple[dis.Instruction, Place]
             yield from instructions(constant)
 
 
+def local_imports(function: types.FunctionType) -> Iterator[tuple[str, Place]]:
+    """Yields the full name of each module that a function imports for itself, with the line."""
+    listed = [pair for pair in instructions(function.__code__) if pair[0].opname != "EXTENDED_ARG"]
+    for index, (instruction, place) in enumerate(listed):
+        if instruction.opname != "IMPORT_NAME":
+            continue
+
+        # The two instructions before it load the number of dots, and the names after `import`.
+        dots, members = (earlier.argval for earlier, _ in listed[index - 2 : index])
+        package = function.__globals__.get("__package__")
+        try:
+            name = importlib.util.resolve_name("." * dots + instruction.argval, package)
+        except ImportError:
+            # The function gets the same exception, if it comes so far.
+            continue
+        yield name, place
+
+        # `from package import module` imports both. The caller has imported the package by now.
+        parent = sys.modules.get(name)
+        for member in members if members and hasattr(parent, "__path__") else ():
+            if member not in vars(parent) or isinstance(vars(parent)[member], types.ModuleType):
+                yield f"{name}.{member}", place
+
+
+def defaults_of(function: types.FunctionType) -> list[Any]:
+    """Returns the default arguments of a function."""
+    return [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+
+
 def own_uses(cls: type, name: str) -> tuple[list[Place], bool]:
     """Returns where the user's methods of a class read `self.name`, and whether one assigns it."""
     reads = []
@@ -200,6 +230,8 @@ class Inspection:
         self.classes: list[type] = []
         #: The user's functions that handlers can reach.
         self.functions: list[types.FunctionType] = []
+        #: The name and the value of each attribute of the user's objects that handlers can reach.
+        self.fields: list[tuple[str, Any]] = []
         #: The user's functions that are an `async def`.
         self.coroutines: list[Any] = []
         #: The user's functions with a cache, such as `functools.cache`, that replayed code uses.
@@ -431,7 +463,9 @@ class Inspection:
         if self._is_own_module(cls.__module__) or cls is types.SimpleNamespace:
             yield cls, use
             yield getattr(thing, "__dict__", None), use
+            self.fields += getattr(thing, "__dict__", {}).items()
             for slot in slots_of(cls):
+                self.fields.append((slot, getattr(thing, slot, None)))
                 self._slots.append((thing, slot, getattr(thing, slot, None), use))
                 self._watched.add(id(thing))
                 yield getattr(thing, slot, None), use
@@ -462,6 +496,8 @@ class Inspection:
             # A bound method, a property or a partial function leads on to the user's code.
             for name in ("__wrapped__", "__func__", "__self__", "fget", "fset", "func", "args"):
                 yield getattr(thing, name, None), use
+            if isinstance(thing, functools.partial | functools.partialmethod):
+                yield tuple(thing.keywords.values()), use
 
         elif thing is os.environ:
             # No step can change it, because a replay refuses that.
@@ -565,11 +601,14 @@ class Inspection:
         # If code names the function, it can also keep state in the function's attributes.
         if use.function:
             yield vars(function), use._replace(name=f"an attribute of {name}")
+            self.fields += vars(function).items()
         head = (code.co_filename, code.co_firstlineno)
-        for default in (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()):
+        for default in defaults_of(function):
             yield default, Use(name, f"a default argument of {name}", head)
 
         yield from self._visit_code(function)
+        for module, place in local_imports(function):
+            yield from self._visit_import(module, Use(name, module, place))
 
     def _visit_code(self, function: types.FunctionType) -> _Parts:
         """Visits each global and outer variable that a function names, and notes its attributes."""
@@ -598,8 +637,6 @@ class Inspection:
                 thing = function.__globals__.get(operand, getattr(builtins, operand, None))
             elif is_outer:
                 thing = outer_variables.get(operand)
-            elif operation == "IMPORT_NAME":
-                yield from self._visit_import(operand, Use(name, operand, place))
             elif operation.endswith(("_ATTR", "_METHOD")):
                 self._note_attribute(instruction, loaded, place)
                 if module:

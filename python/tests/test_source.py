@@ -323,6 +323,56 @@ def test_a_helper_needs_its_source_too(call, way, save):
     )
 
 
+#: The ways to a helper `small` of the module `{h}`: the top of a file, and a line of its invariant.
+ROUTES = {
+    "local import": ("", "from {h} import small; small(processes)"),
+    "local module": ("", "import {h} as module; module.small(processes)"),
+    "default": ("import {h}\ndef go(ps, f={h}.small): f(ps)", "go(processes)"),
+    "keyword default": ("import {h}\ndef go(ps, *, f={h}.small): f(ps)", "go(processes)"),
+    "default module": ("import {h}\ndef go(ps, m={h}): m.small(ps)", "go(processes)"),
+    "namespace": ("import {h}, types\nR = types.SimpleNamespace(c={h}.small)", "R.c(processes)"),
+    "kept module": ("import {h}, types\nR = types.SimpleNamespace(m={h})", "R.m.small(processes)"),
+    "slot": (
+        "import {h}\nclass Rules: __slots__ = ('c',)\nR = Rules()\nR.c = {h}.small",
+        "R.c(processes)",
+    ),
+    "set": ("import {h}\nRULES = {{{h}.small}}", "for rule in RULES: rule(processes)"),
+    "partial": (
+        "import {h}, functools\ngo = functools.partial(lambda ps, f: f(ps), f={h}.small)",
+        "go(processes)",
+    ),
+}
+
+
+@pytest.mark.parametrize("route", ROUTES)
+def test_a_helper_is_read_however_an_invariant_gets_it(route, save):
+    def answer_with(assertion):
+        helper = save(f"def small(ps):\n    assert {assertion}(p.me < 2 for p in ps)\n")
+        top, line = (part.format(h=helper.stem) for part in ROUTES[route])
+        return answer(imported(save(f"{top}\n{RIGHT}        {line}\n")).Election)
+
+    assert "is a generator, which is always true" in answer_with("")
+    assert answer_with("all").startswith("proved")
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "from .rules import small; small(processes)",
+        "from . import rules; rules.small(processes)",
+        "from saved_app import rules; rules.small(processes)",
+        "import saved_app.rules; saved_app.rules.small(processes)",
+    ],
+)
+def test_a_helper_is_read_if_an_invariant_imports_it_from_a_package(line, save, tmp_path):
+    package = tmp_path / "saved_app"
+    package.mkdir()
+    (package / "rules.py").write_text("def small(ps):\n    assert (p.me < 0 for p in ps)\n")
+    (package / "design.py").write_text(f"{RIGHT}        {line}\n")
+    importlib.invalidate_caches()
+    assert "is a generator" in answer(importlib.import_module("saved_app.design").Election)
+
+
 def test_the_command_shows_a_counterexample_but_no_proof_without_a_helper(save):
     def file(source):
         return save(f"exec({HELPER!r})\n" + source.replace("p.me == 0", "is_first(p)"))
