@@ -16,20 +16,22 @@ import ast
 import contextlib
 import functools
 import hashlib
+import importlib.util
 import inspect
 import linecache
+import marshal
 import os
 import re
 import sys
 import tokenize
 import types
 import warnings
-from collections.abc import Iterable, Iterator
-from importlib.machinery import ModuleSpec
+from collections.abc import Iterable, Iterator, Sequence
+from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
 from typing import Any
 
-from ._errors import ProtocolError
+from ._errors import ProtocolError, is_library
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -225,9 +227,85 @@ _executed: dict[str, str] = {}
 #: What the present check has read: the source of each file, or the reason why it has none.
 _read: dict[str, Source | str] = {}
 
-#: The file of each module as the first check since its import has read it. The `__spec__` beside
-#: it stands for that import, because `importlib.reload` makes a new one.
-_imported: dict[str, tuple[ModuleSpec, Source]] = {}
+#: The text that each module's file had at its import, or `None` if that text is lost. The
+#: `__spec__` beside it stands for that import, because `importlib.reload` makes a new one.
+_imported: dict[str, tuple[ModuleSpec, Source | None]] = {}
+
+
+class _ImportLog:
+    """Keeps the content of each of the user's files as it is imported. It finds no module itself.
+
+    Python keeps no code of the top level of a module, so nothing else would show a later edit.
+    """
+
+    def __init__(self) -> None:
+        #: By the name of a module and its file. An entry stays until a check takes it.
+        self._contents: dict[tuple[str, str], bytes] = {}
+        #: The imports that were made before this package was there to see them, by their files.
+        self._earlier: dict[str, ModuleSpec] = {}
+        for module in list(sys.modules.values()):
+            spec = vars(module).get("__spec__") if type(module) is types.ModuleType else None
+            if isinstance(spec, ModuleSpec) and self._keep(spec):
+                self._earlier[str(spec.origin)] = spec
+
+    def find_spec(self, name: str, path: Sequence[str] | None, target: Any = None) -> None:
+        """Python calls it before each import and each reload."""
+        if name.partition(".")[0] in sys.stdlib_module_names:
+            return
+        # Whatever is wrong with this import, the finder that is in charge will report it.
+        with contextlib.suppress(Exception):
+            if spec := PathFinder.find_spec(name, path):
+                self._keep(spec)
+
+    def _keep(self, spec: ModuleSpec) -> bool:
+        """Reads the file of a module. Returns false unless that is a readable file of the user."""
+        file = spec.origin
+        if not isinstance(file, str) or not file.endswith(".py") or is_library(file):
+            return False
+        try:
+            self._contents[spec.name, file] = Path(file).read_bytes()
+        except OSError:
+            return False
+        return True
+
+    def take(self, spec: ModuleSpec, present: Source) -> Source | None:
+        """Returns the source that an import has run, or `None` if an edit has destroyed that.
+
+        If nothing is known of the import, as with a loader of its own, that is the `present` one.
+        """
+        source = present
+        content = self._contents.pop((spec.name, present.file), None)
+        if content is not None:
+            try:
+                source = _parsed(present.file, importlib.util.decode_source(content), False)
+            except (SyntaxError, ValueError):
+                return None
+
+        # The file may have been edited even before this log has read it.
+        cached = _cached_code(spec) if self._earlier.get(present.file) is spec else None
+        return source if cached is None or source.compiles_to(cached) else None
+
+
+def _cached_code(spec: ModuleSpec) -> types.CodeType | None:
+    """Returns the code of a module from `__pycache__`, if its import must have left it there."""
+    if type(spec.loader) is not SourceFileLoader or not spec.cached or sys.dont_write_bytecode:
+        return None
+    # If Python cannot write the cache, that may be older than the import.
+    if not os.access(os.path.dirname(spec.cached), os.W_OK):
+        return None
+
+    try:
+        content = Path(spec.cached).read_bytes()
+        # The code follows a header of 16 bytes (PEP 552).
+        is_readable = content.startswith(importlib.util.MAGIC_NUMBER)
+        code = marshal.loads(content[16:]) if is_readable else None
+    except (OSError, EOFError, ValueError, TypeError):
+        return None
+    return code if isinstance(code, types.CodeType) else None
+
+
+_import_log = _ImportLog()
+sys.meta_path.insert(0, _import_log)
 
 
 def forget_files() -> None:
@@ -331,7 +409,7 @@ def definition_of(function: Any) -> Definition | None:
 def sources_of_module(variables: dict[str, Any]) -> list[Source]:
     """Returns the file that has run with some globals, or the cells of a notebook in their order.
 
-    Raises `MissingSource` if there are none, or if the file was edited after an earlier check.
+    Raises `MissingSource` if there are none, or if the file was edited after its import.
     """
     file = variables.get("__file__")
     if not isinstance(file, str):
@@ -346,10 +424,15 @@ def sources_of_module(variables: dict[str, Any]) -> list[Source]:
     # Python keeps no code of the top level of a module, so only an earlier text can show an edit.
     source = source_of_file(file)
     spec = variables.get("__spec__")
-    earlier_spec, earlier = _imported.get(file, (None, source))
-    if spec is not None and spec is not earlier_spec:
-        _imported[file] = (spec, source)
-    elif spec and earlier is not source and ast.dump(earlier.tree) != ast.dump(source.tree):
+    if not isinstance(spec, ModuleSpec):
+        return [source]
+    if file not in _imported or _imported[file][0] is not spec:
+        _imported[file] = (spec, _import_log.take(spec, source))
+
+    earlier = _imported[file][1]
+    if earlier is None:
+        raise _changed(file)
+    if earlier.text != source.text and ast.dump(earlier.tree) != ast.dump(source.tree):
         raise _changed(file)
     return [source]
 

@@ -426,6 +426,37 @@ def test_a_repaired_module_of_values_must_be_loaded_again(save):
     assert q.check(importlib.reload(module).Election).proved
 
 
+def test_a_module_of_values_may_be_edited_before_the_first_check(save):
+    settings = save(DRAWS)
+    module = imported(save(reader_of_worker(settings)))
+    settings.write_text("WORKER = 'w'")
+    for _ in range(2):
+        assert "has changed since" in answer(module.Election)
+
+    importlib.reload(imported(settings))
+    settings.write_text("# Reviewed.\nWORKER = 'w'")
+    assert q.check(importlib.reload(module).Election).proved
+
+
+@pytest.mark.parametrize(
+    ("steps", "expected"),
+    [
+        ("sys.dont_write_bytecode = True; {load}; import quorate; {edit}", "has changed since"),
+        ("sys.dont_write_bytecode = False; {load}; {edit}", "has changed since"),
+        ("sys.dont_write_bytecode = False; {edit}; {load}", "proved"),
+    ],
+    ids=["edit after quorate", "edit before quorate", "edit before the import"],
+)
+def test_a_module_of_values_may_be_imported_before_this_package(steps, expected, save):
+    settings = save(DRAWS)
+    design = save(reader_of_worker(settings))
+    edit = f"pathlib.Path({settings.name!r}).write_text('WORKER = 1')"
+    steps = steps.format(load=f"import {settings.stem}", edit=edit)
+    program = f"import pathlib, sys; {steps}; from {design.stem} import *; print(q.check(Election))"
+    done = python("-c", program, cwd=design.parent)
+    assert expected in done.stdout + done.stderr
+
+
 def test_a_checkpoint_of_edited_code_is_not_continued_as_that_of_the_new_code(save, tmp_path):
     options = {"checkpoint": tmp_path / "saved", "max_timeouts": 0}
     file = save(RIGHT)
