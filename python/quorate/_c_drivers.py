@@ -35,7 +35,7 @@ def _package_of(thing: Any) -> str | None:
     return package if package in _PACKAGES else None
 
 
-def _is_for_test_tool(frame: types.FrameType | None) -> bool:
+def is_for_test_tool(frame: types.FrameType | None) -> bool:
     """Returns true within a tool that the checked code has called, as `print` calls a notebook."""
     while frame is not None:
         if str(frame.f_globals.get("__name__")).partition(".")[0] in TEST_TOOLS:
@@ -65,7 +65,7 @@ class Drivers:
         elif event == "call" and frame.f_code not in self._harmless:
             package, place = self._used_by(frame)
 
-        if package is None or _virtual.is_importing() or _is_for_test_tool(frame):
+        if package is None or _virtual.is_importing() or is_for_test_tool(frame):
             return None
         what = (
             "uses a real socket" if package == "socket" else f"uses {package}, which connects in C"

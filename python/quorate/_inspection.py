@@ -24,24 +24,28 @@ import datetime
 import dis
 import enum
 import functools
+import gc
 import importlib
 import importlib.util
 import inspect
 import os
+import subprocess
 import sys
 import traceback
 import types
+import weakref
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable, code_around_class
+from ._channels import USES_CHANNEL, is_stream_of_channel
 from ._errors import TEST_TOOLS, NeedsReplay, Place, ProtocolError, is_library
 from ._identity import lines_that_compare_processes
 from ._imported_values import Drawn, Imports
 from ._objects import has_equality, slots_of
 from ._roles import PREDICATE, Role, declared
 from ._source import MissingSource, Sources, definition_of, is_generated
-from ._virtual import can_copy_cache
+from ._virtual import can_copy_cache, outside_message
 
 _CHOOSE = "Write self.choose([0, 1]) in a Protocol: both are then searched."
 _CLOCK = "In a Protocol, read the clock with self.now(), and wait with self.set_timer."
@@ -59,12 +63,18 @@ _MODULES = {
     **dict.fromkeys(["sqlite3", "_sqlite3", "dbm", "shelve", "shutil", "tempfile"], _OUTSIDE),
     **dict.fromkeys(["urllib.request", "http.client", "smtplib", "concurrent.futures"], _OUTSIDE),
     **dict.fromkeys(["asyncio", "_asyncio"], _WAIT),
-    **dict.fromkeys(["ctypes", "gc", "importlib"], _OUTSIDE),
+    **dict.fromkeys(["atexit", "ctypes", "gc", "importlib"], _OUTSIDE),
 }
 _BUILTINS = {
     **dict.fromkeys(["id", "hash"], _UNIQUE),
     **dict.fromkeys(["open", "input", "eval", "exec", "globals", "__import__"], _OUTSIDE),
 }
+
+#: The modules of Python that only compute. Any other one may lead to a socket or a pipe.
+_COMPUTING = frozenset(
+    "abc bisect builtins collections copy dataclasses enum fractions functools hashlib heapq "
+    "itertools json math operator re reprlib statistics string struct types typing zlib".split()
+)
 
 _CONTAINERS = (list, dict, set, collections.deque, bytearray)
 _DESCRIPTORS = (property, classmethod, functools.cached_property, functools.partialmethod)
@@ -98,6 +108,12 @@ def _forbidden_module(module: Any) -> str | None:
         if prefix in _MODULES:
             return prefix
     return None
+
+
+def _may_do_io(module: Any) -> bool:
+    """Returns true for the name of a module of Python that may do more than to compute."""
+    package = str(module).partition(".")[0]
+    return package in sys.stdlib_module_names and package.lstrip("_") not in _COMPUTING
 
 
 def _changed(handler: str, name: str, place: Place) -> ProtocolError:
@@ -247,6 +263,8 @@ class Inspection:
         #: Whether the code names `asyncio`, or a package that is not a part of Python.
         self.uses_asyncio = False
         self.uses_packages = False
+        #: Whether the code names a part of Python that may write somewhere, such as a logger.
+        self.may_do_io = False
         #: Whether the code names `time` or `datetime`.
         self.uses_clock = False
         #: Whether replayed code may tell an object from its copy, by `is` or `id`.
@@ -431,6 +449,7 @@ class Inspection:
         if thing is type:
             self.needs_exact_types = True
         self._refuse_forbidden(thing, use)
+        _refuse_stream(thing, use)
 
         if isinstance(thing, types.FunctionType):
             yield from self._visit_function(thing, use)
@@ -511,6 +530,7 @@ class Inspection:
     def _visit_class(self, cls: type, use: Use) -> _Parts:
         """Visits the methods and the class attributes of each of the user's bases of a class."""
         for base in cls.__mro__:
+            self.may_do_io |= _may_do_io(base.__module__)
             if base in self._bases or not self._is_own_module(base.__module__):
                 continue
             self._bases.add(base)
@@ -563,6 +583,9 @@ class Inspection:
         modules: list[Any]
         if isinstance(thing, types.ModuleType):
             modules = [thing.__name__]
+        elif thing is weakref.finalize:
+            # Its callback may run when Python exits.
+            modules = ["atexit"]
         elif callable(thing):
             # `random.choice` is a bound method, which is recognised by the class of its object.
             owner = getattr(thing, "__self__", None)
@@ -578,6 +601,7 @@ class Inspection:
             is_of_python = package in sys.stdlib_module_names or package in (__package__, "None")
             if not (is_of_python or package in TEST_TOOLS or self._is_own_module(str(module))):
                 self.uses_packages = True
+            self.may_do_io |= _may_do_io(module)
 
             forbidden = _forbidden_module(module)
             self.uses_asyncio |= forbidden in ("asyncio", "_asyncio")
@@ -722,6 +746,22 @@ class Inspection:
             self._watch_namespace(thing, use)
         if within is None or self._is_own_module(within.__name__):
             yield thing, use
+
+
+def _refuse_stream(thing: Any, use: Use) -> None:
+    """Refuses a stream over a socket or a pipe, and an object of Python that writes to one.
+
+    `print` and `csv` fill its buffer from C, where no profiler sees it.
+    """
+    streams = [thing]
+    if type(thing) is subprocess.Popen:
+        streams = [thing.stdin]
+    elif type(thing).__module__ == "_csv":
+        streams = [getattr(part, "__self__", None) for part in gc.get_referents(thing)]
+
+    if any(map(is_stream_of_channel, streams)):
+        subject = f"Through {use.name}, this"
+        raise ProtocolError(outside_message(USES_CHANNEL, subject), use.place)
 
 
 def _only_names_allowed_class(thing: Any, following: dis.Instruction) -> bool:

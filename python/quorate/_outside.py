@@ -3,7 +3,8 @@
 On Linux the kernel refuses such a call (`confinement/mod.rs`). But the code may catch the error,
 and would then do less than it really does. So while code of packages runs, a profiler asks after
 each call whether the kernel has refused anything. Where the kernel cannot help, the same profiler
-stops the drivers that `_c_drivers.py` knows.
+stops the drivers that `_c_drivers.py` knows. It also stops a write to the buffer of a socket or a
+pipe (`_channels.py`), which the kernel would see only when the buffer is flushed after the check.
 
 Once it is made, the refusal takes the place of every answer of the check.
 """
@@ -13,18 +14,17 @@ from __future__ import annotations
 import contextlib
 import ctypes
 import gc
-import os
 import signal
-import stat
 import sys
 import threading
 from collections.abc import Callable, Iterator
 from types import FrameType
-from typing import Any
+from typing import Any, NoReturn
 
 from . import _core, _virtual
-from ._c_drivers import Drivers
-from ._errors import Cancelled, Place, ProtocolError, innermost_place, is_of_python
+from ._c_drivers import Drivers, is_for_test_tool
+from ._channels import USES_CHANNEL, is_stream_of_channel, open_channels
+from ._errors import Cancelled, Place, ProtocolError, innermost_place, is_library, is_of_python
 from ._places import running_place
 
 #: A function for `sys.setprofile`.
@@ -33,36 +33,25 @@ Profiler = Callable[[FrameType, str, Any], None]
 #: The error number of a call that the kernel has refused, as in `kernel.rs`.
 _REFUSED = 4021
 
-_REACHES_OUTSIDE = "uses a real socket or starts a subprocess"
+_REACHES_OUTSIDE = "uses a real socket or a pipe, or starts a subprocess"
+
+#: The methods by which data gets into the buffer of a stream.
+_WRITES = ("write", "writelines")
+
+#: After so many refused calls, code is taken to be in a loop that catches every exception.
+_ATTEMPTS_MAX = 3
 
 
 def prepare_thread() -> list[int] | None:
-    """Returns the open sockets, or `None` if they are unknown. `confinement/mod.rs` calls it."""
+    """Returns the open channels, or `None` if they are unknown. `confinement/mod.rs` calls it."""
     if sys.platform != "linux":
         return None
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGSYS])
 
-    try:
-        # If garbage were closed during the check, a file could get its descriptor.
-        if _open_sockets():
-            gc.collect()
-        return _open_sockets()
-    except OSError:
-        return None
-
-
-def _open_sockets() -> list[int]:
-    """Returns the descriptors of all sockets but the standard streams, which may be sockets too."""
-    inodes = {}
-    for descriptor in map(int, os.listdir("/proc/self/fd")):
-        # The list has its own descriptor, which is closed by now.
-        with contextlib.suppress(OSError):
-            status = os.fstat(descriptor)
-            if stat.S_ISSOCK(status.st_mode):
-                inodes[descriptor] = status.st_ino
-
-    streams = {inodes.get(descriptor) for descriptor in (0, 1, 2)}
-    return [descriptor for descriptor, inode in inodes.items() if inode not in streams]
+    # If garbage were closed during the check, a file could get its descriptor.
+    if open_channels():
+        gc.collect()
+    return open_channels()
 
 
 def _take_refused_call() -> bool:
@@ -98,7 +87,12 @@ class Outside:
         self.has_missed_a_call = False
         #: The mark of a refused call does not name its thread, so only one is watched at a time.
         self._lock = threading.RLock()
-        self._is_watching = False
+        #: The profiler of the innermost block that is watched, if there is one.
+        self._profile: Profiler | None = None
+        #: The number of calls that have been refused.
+        self._attempts = 0
+        #: Whether code may find a socket or a pipe that is open already.
+        self.may_have_channels = open_channels() != []
         #: The context of code that runs without the profiler.
         self.unwatched = _Unwatched(self)
 
@@ -107,13 +101,36 @@ class Outside:
         if self._refusal:
             raise self._refusal
 
-    def check_finally(self, place: Place) -> None:
-        """Does what `check` does after the last step. `place` is blamed if no line is known."""
+    def check_finally(self, place: Place, is_own: Callable[[str], bool]) -> None:
+        """Does what `check` does after the last step.
+
+        `place` is blamed if no line is known in a file that `is_own`. So it is if a role serves a
+        real connection, whose methods are called by none of the user's lines.
+        """
         has_tried = self._refusal is not None or _core.has_tried_to_connect()
-        if has_tried and not (self._refusal and self._refusal.lineno):
+        file = self._refusal.filename if self._refusal else None
+        if has_tried and not (file and is_own(file)):
             message = _virtual.outside_message(_REACHES_OUTSIDE, "Code that this class runs")
             self._refusal = ProtocolError(message, place)
         self.check()
+
+    def collect_garbage(self) -> None:
+        """Runs the finalisers of what checked code has left, which would later run unconfined.
+
+        If one of them reaches for the outside, `check_finally` raises the refusal.
+        """
+        usual_hook = sys.unraisablehook
+
+        def report(unraisable: Any) -> None:
+            if self._refusal is None:
+                usual_hook(unraisable)
+
+        sys.unraisablehook = report
+        try:
+            with contextlib.suppress(ProtocolError), self.watched():
+                gc.collect()
+        finally:
+            sys.unraisablehook = usual_hook
 
     @contextlib.contextmanager
     def watched(self, on_event: Profiler | None = None) -> Iterator[None]:
@@ -129,6 +146,8 @@ class Outside:
             if take_refused_call():
                 running = frame.f_back if event == "call" else frame
                 self._refuse(_REACHES_OUTSIDE, innermost_place(running), frame)
+            if event == "c_call" and argument.__name__ in _WRITES:
+                self._refuse_buffering(getattr(argument, "__self__", None), frame)
             if drivers and (found := drivers.find(frame, event, argument)):
                 self._refuse(*found, frame)
             if event == "call" and frame.f_trace:
@@ -137,14 +156,14 @@ class Outside:
                 on_event(frame, event, argument)
 
         with self._lock:
-            if self._is_watching and on_event is None:
+            if self._profile and on_event is None:
                 yield
                 return
 
             self.has_missed_a_call |= _take_refused_call()
             usual = sys.getprofile()
-            was_watching = self._is_watching
-            self._is_watching = True
+            usual_trace = sys.gettrace()
+            outer, self._profile = self._profile, profile
             try:
                 # A finaliser may close a connection of the user's test, which is no part of a step.
                 with _virtual.without_collector():
@@ -152,9 +171,11 @@ class Outside:
                     try:
                         yield
                     finally:
+                        if self._refusal:
+                            sys.settrace(usual_trace)
                         sys.setprofile(usual)
             finally:
-                self._is_watching = was_watching
+                self._profile = outer
                 if _take_refused_call():
                     self._refuse(_REACHES_OUTSIDE, None, sys._getframe())
                 self.check()
@@ -177,6 +198,13 @@ class Outside:
 
         frame.f_trace = trace
 
+    def _refuse_buffering(self, stream: Any, frame: FrameType) -> None:
+        """Refuses a write that is about to begin, if its stream leads to the outside."""
+        if is_stream_of_channel(stream) and not is_for_test_tool(frame):
+            self._refuse(USES_CHANNEL, innermost_place(frame), frame)
+            # Python's own code, such as a handler of `logging`, must not fill the buffer either.
+            self._cancel(frame)
+
     def _refuse(self, what: str, place: Place | None, frame: FrameType) -> None:
         """Keeps the refusal, and ends the running code, which might try again for ever."""
         if self._refusal is None:
@@ -187,4 +215,30 @@ class Outside:
 
         # Our own code must get to the end of what it undoes.
         if not is_of_python(frame.f_code.co_filename):
+            self._cancel(frame)
+
+    def _cancel(self, frame: FrameType) -> NoReturn:
+        """Raises `Cancelled`, and goes on watching in case the code catches that.
+
+        Python removes a profiler or a tracer that raises an exception, so each restores the other.
+        """
+        self._attempts += 1
+        sys.settrace(self._trace_cancelled)
+        caller: FrameType | None = frame
+        while caller is not None:
+            if not is_library(caller.f_code.co_filename):
+                caller.f_trace = self._trace_cancelled
+            caller = caller.f_back
+        raise Cancelled
+
+    def _trace_cancelled(self, frame: FrameType, event: str, argument: Any) -> None:
+        """Restores the profiler, and ends a loop that has caught `Cancelled` again and again."""
+        if self._profile is None:
+            return
+        if sys.getprofile() is None:
+            sys.setprofile(self._profile)
+
+        # This line is in the clause that catches the exception, so that clause cannot catch this
+        # one. It also skips a `finally` block, which is why the first attempts are spared.
+        if event == "line" and self._attempts >= _ATTEMPTS_MAX:
             raise Cancelled

@@ -162,8 +162,11 @@ class Subject(Declaration):
         """Returns the context in which the user's code runs outside of a replay.
 
         Without packages it can hardly reach the outside, and a profiler would only slow it down.
+        But a logger, say, may lead to an open socket. The mark of a refused write is only in
+        `errno`, and may be overwritten before the code returns.
         """
-        if self.inspection.uses_packages or self._watches_all_code:
+        may_write = self.inspection.may_do_io and self.outside.may_have_channels
+        if self.inspection.uses_packages or may_write or self._watches_all_code:
             return self.outside.watched()
         return self.outside.unwatched
 
@@ -243,7 +246,11 @@ class Subject(Declaration):
         `class.rs` calls it on the confined thread, before it gives any answer.
         """
         self.histories.close()
-        self.outside.check_finally(self.head("on_input"))
+        # A collection takes longer than a small check, so it is made only if it may run code.
+        has_finalisers = any("__del__" in vars(cls) for cls in self.inspection.classes)
+        if has_finalisers or self.has_replay or self.inspection.uses_packages:
+            self.outside.collect_garbage()
+        self.outside.check_finally(self.head("on_input"), self.inspection.is_own)
 
     def close(self) -> None:
         """Ends all that a replay has left running or has replaced, after the check."""

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import _thread
 import asyncio
+import atexit
 import concurrent.futures
 import contextlib
 import copy
@@ -32,6 +33,7 @@ import time
 import types
 import uuid
 import warnings
+import weakref
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn
 
@@ -540,6 +542,14 @@ def _as_completed(_: World, fs: Any, **options: Any) -> Any:
     return _real("as_completed")(list(map(asyncio.ensure_future, fs)), **options)
 
 
+def _register_exit(_: World, function: Any, /, *__: Any, **___: Any) -> Any:
+    """Drops a handler for `atexit`: no process of a check exits, and it would run unconfined."""
+    # `weakref.finalize` registers one handler for all its objects, also for those after the check.
+    if getattr(function, "__self__", None) is weakref.finalize:
+        _real("register")(function)
+    return function
+
+
 def _rebound(method: Any) -> _StandIn:
     """Returns a stand-in for a bound method, which calls the present method of that name."""
 
@@ -582,6 +592,7 @@ def _stand_ins() -> tuple[_StandIn, ...]:
         _StandIn(asyncio.as_completed, _as_completed),
         _StandIn(time.strftime, _strftime),
         _StandIn(time.asctime, _asctime),
+        _StandIn(atexit.register, _register_exit),
     ]
     # These were bound to the generator of the module before its class got other methods.
     for name in ("random", "getrandbits", "seed", "getstate", "setstate"):
@@ -685,6 +696,14 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
     yield threading.Condition, "wait", _method(threading.Condition.wait, _wait)
 
     yield from _logging.methods(unobserved)
+
+    init_finalizer = weakref.finalize.__init__
+
+    def init_without_exit(_: World, finalizer: Any, /, *arguments: Any, **keywords: Any) -> None:
+        init_finalizer(finalizer, *arguments, **keywords)
+        finalizer.atexit = False
+
+    yield weakref.finalize, "__init__", _method(init_finalizer, init_without_exit)
 
     warn = vars(warnings)["_warn_unawaited_coroutine"]
 
@@ -869,7 +888,7 @@ def uninstall() -> None:
 def _real_readers() -> dict[int, str]:
     """Returns the names of the built-in functions that read the clock or chance, by address."""
     converters = ("gmtime", "localtime", "ctime", "asctime", "strftime", "sleep", "connect")
-    reals = [stand_in.real for stand_in in _stand_ins()]
+    reals = [stand_in.real for stand_in in _stand_ins() if stand_in.virtual is not _register_exit]
     return {id(real): real.__name__ for real in reals if real.__name__ not in converters}
 
 

@@ -1,7 +1,11 @@
 """No check reaches the outside, also not through code in C. Each server here is the test's own."""
 
 import contextlib
+import gc
+import logging
+import os
 import socket
+import subprocess
 import sys
 import textwrap
 import threading
@@ -253,3 +257,191 @@ def test_a_fake_may_raise_the_exceptions_of_a_driver(has_filter, write, monkeypa
     monkeypatch.setattr(_core, "is_confined", lambda: has_filter)
     source = design("import psycopg", "raise psycopg.errors.UniqueViolation('taken')")
     assert q.check(load(str(write(textwrap.dedent(source))), "Client")).violated == []
+
+
+def plain(top, line):
+    """Returns a design that is not replayed, and that hides the errors of a line."""
+    return PLAIN.format(imports=f"\n{top}", line=line, gives_up=True)
+
+
+#: The ways to write to the stream `out`: the top of a file, and a line of its handler.
+WRITES = {
+    "write": ("", "out.write('row')"),
+    "print": ("", "print('row', file=out)"),
+    "bound method": ("emit = out.write", "emit('row')"),
+    "csv": ("import csv; rows = csv.writer(out)", "rows.writerow(['row'])"),
+    "logging": (
+        "import logging; log = logging.Logger('a'); log.addHandler(logging.StreamHandler(out))",
+        "log.error('row')",
+    ),
+}
+
+
+@pytest.mark.parametrize("way", on_linux(WRITES))
+@pytest.mark.parametrize("kind", ["socket", "two-way socket", "pipe", "file"])
+def test_no_row_gets_into_the_buffer_of_a_socket_or_a_pipe(kind, way, write, tmp_path, monkeypatch):
+    # The check once said "proved", and the rows reached the server when the stream was closed.
+    if kind == "file":
+        out = open(tmp_path / "rows", "w")
+        peer = open(tmp_path / "rows")
+    elif kind == "pipe":
+        peer, out = map(open, os.pipe(), "rw")
+    else:
+        near, far = socket.socketpair()
+        with near, far:
+            out, peer = near.makefile("w" if kind == "socket" else "rw"), far.makefile()
+
+    monkeypatch.setattr(sys, "stream_of_test", out, raising=False)
+    top, line = WRITES[way]
+    file = write(plain(f"from sys import stream_of_test as out\n{top}", line))
+    with peer:
+        with out:
+            if kind == "file":
+                assert q.check(load(str(file), "Client")).violated == []
+                return
+            with pytest.raises(q.ProtocolError, match="reach the outside") as refused:
+                q.check(load(str(file), "Client"))
+        assert line in str(refused.value) and peer.read() == ""
+
+
+@pytest.mark.parametrize(
+    "line", on_linux(["print('row', file=child.stdin)", "os.write(DESCRIPTOR, b'row')"])
+)
+def test_nothing_reaches_a_child_that_was_started_before_the_check(line, write, monkeypatch):
+    with subprocess.Popen("cat", stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as child:
+        monkeypatch.setattr(sys, "child_of_test", child, raising=False)
+        top = "from sys import child_of_test as child\nDESCRIPTOR = child.stdin.fileno()"
+        with pytest.raises(q.ProtocolError, match="reach the outside") as refused:
+            q.check(load(str(write(design(top, line))), "Client"))
+        assert line in str(refused.value) and child.communicate("after")[0] == "after"
+
+
+def test_code_may_print_and_log_to_standard_streams_that_are_pipes(write):
+    top = "import logging, sys; logging.basicConfig()"
+    line = "print('a'); sys.stderr.write('b'); logging.error('c')"
+    done = quorate("check", write(plain(top, line)))
+    assert done.returncode == 0 and "ERROR:root:c" in done.stderr, done
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="needs the kernel's filter")
+def test_a_handler_of_a_log_cannot_use_an_open_connection(database):
+    # The driver once waited for the reply to a refused query, until the watchdog ended the check.
+    class Audit(logging.Handler):
+        def emit(self, record):
+            database.execute("insert into precious values (1)")
+
+    log = logging.Logger("audit")
+    log.addHandler(Audit())
+
+    class Writer(q.Protocol, n=1, f=0):
+        def on_input(self):
+            log.error("input")
+
+        def is_final(self):
+            return True
+
+    with pytest.raises(q.ProtocolError, match="(?s)reach the outside.*insert into precious"):
+        q.check(Writer)
+
+
+@pytest.mark.parametrize("has_filter", [*on_linux([True]), False])
+def test_a_served_connection_is_blamed_on_a_line_of_the_user(has_filter, database, monkeypatch):
+    monkeypatch.setattr(_core, "is_confined", lambda: has_filter)
+
+    def connect():
+        return database
+
+    class Writer(q.Protocol, n=1, f=0):
+        store = q.role(connect)
+
+        async def on_input(self):
+            await self.store.execute("insert into precious values (1)")
+
+        def is_final(self):
+            return not self.suspended()
+
+    with pytest.raises(q.ProtocolError, match="reach the outside") as refused:
+        q.check(Writer)
+    assert refused.value.filename == __file__
+
+
+RETRY = """
+import psycopg
+
+def connect():
+    while True:
+        try:
+            return psycopg.connect(host="127.0.0.1", port={port})
+        except:
+            pass
+"""
+
+
+@pytest.mark.parametrize("template", on_linux([plain, design]))
+def test_a_loop_that_catches_everything_is_ended(template, servers, write):
+    # It once ran on after the watchdog had given up, and aborted Python at its exit.
+    file = write(template(RETRY.format(port=servers.port), "connect()"))
+    assert_refused(servers, file, "psycopg.connect(")
+    for frame in sys._current_frames().values():
+        while frame is not None:
+            assert frame.f_code.co_filename != str(file)
+            frame = frame.f_back
+
+
+BATCH = """
+import psycopg
+
+class Batch:
+    def __init__(self):
+        self.cycle = self
+
+    def __del__(self):
+        psycopg.connect(host="127.0.0.1", port={port}, connect_timeout=2)
+"""
+
+
+@pytest.mark.parametrize(
+    ("template", "line"),
+    on_linux([(plain, "Batch()"), (design, "Batch()"), (design, "self.batch = Batch()")]),
+)
+def test_a_finaliser_runs_before_the_check_ends(template, line, servers, write):
+    file = write(template(BATCH.format(port=servers.port), line))
+    with pytest.raises(q.ProtocolError, match="reach the outside"):
+        q.check(load(str(file), "Client"))
+    gc.collect()
+    servers.assert_untouched()
+
+
+AT_EXIT = """
+import atexit, weakref
+from atexit import register
+
+class Client(q.Protocol, n=1, f=0):
+    is_done = False
+
+    async def on_input(self):
+        {line}
+        self.is_done = True
+
+    def is_final(self):
+        return self.is_done
+
+print(q.check(Client).outcome)
+atexit.register(print, "handler of the test")
+weakref.finalize(Client, print, "finaliser of the test")
+"""
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "atexit.register(print, 'checked')",
+        "register(print, 'checked')",
+        "weakref.finalize(print, print, 'checked')",
+    ],
+)
+def test_checked_code_leaves_nothing_to_run_at_the_exit(line, write):
+    file = write(AT_EXIT.format(line=line))
+    done = subprocess.run([sys.executable, file], capture_output=True, text=True)
+    expected = ["finaliser of the test", "handler of the test", "proved"]
+    assert sorted(done.stdout.splitlines()) == expected, done
