@@ -9,6 +9,7 @@ A *subject* is a user's class that has been read and validated (`_subject.py`).
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import json
 import sys
@@ -88,12 +89,14 @@ class _ProgressLine:
 
 
 def supervise(
-    work: Callable[[], T], engine: _core.Engine, clean_up: Callable[[], None] | None = None
+    work: Callable[[], T],
+    engine: _core.Engine,
+    clean_up: Callable[[BaseException | None], None] | None = None,
 ) -> T:
     """Does `work` on another thread, and returns its result or raises its exception.
 
     If this thread is interrupted meanwhile, as by Ctrl-C, it stops the engine first. It calls
-    `clean_up` at the end, before any other check can begin.
+    `clean_up` at the end, with the exception if any, before any other check can begin.
     """
     # The outer check holds the lock, so the inner one would wait for ever.
     if _is_in_handler(sys._getframe()):
@@ -124,7 +127,7 @@ def supervise(
             if not done.is_set():
                 _interrupt(engine, done)
             if clean_up:
-                clean_up()
+                clean_up(errors[0] if errors else None)
 
     if errors:
         raise errors[0]
@@ -194,7 +197,12 @@ def _as_json(key: str, value: Any) -> Any:
 def verdict_of(subject: Subject | None, work: Callable[[_core.Engine], dict[str, Any]]) -> Verdict:
     """Does `work` on an engine that knows `subject` beside the built-in protocols."""
     engine = _core.Engine(subject)
-    forms = supervise(lambda: work(engine), engine, subject.close if subject else None)
+
+    def work_on_engine() -> dict[str, Any]:
+        with subject.outside.hiding_refused_finalisers() if subject else contextlib.nullcontext():
+            return work(engine)
+
+    forms = supervise(work_on_engine, engine, subject.close if subject else None)
     return Verdict(**forms, traceback=subject.traceback if subject else None)
 
 

@@ -17,6 +17,7 @@ import gc
 import signal
 import sys
 import threading
+import traceback
 from collections.abc import Callable, Iterator
 from types import FrameType
 from typing import Any, NoReturn
@@ -61,6 +62,25 @@ def _take_refused_call() -> bool:
         ctypes.set_errno(0)
         return True
     return is_refused
+
+
+def _clear_frames(errors: list[BaseException | None]) -> None:
+    """Drops the local variables that some exceptions, and those behind them, keep alive."""
+    seen = set()
+    for error in errors:
+        if error is None or id(error) in seen:
+            continue
+        seen.add(id(error))
+        errors += [error.__cause__, error.__context__]
+
+        # A frame also keeps its callers, which the traceback need not list.
+        frames = [frame for frame, _ in traceback.walk_tb(error.__traceback__)]
+        if frames:
+            frames += [frame for frame, _ in traceback.walk_stack(frames[0])]
+        for frame in frames:
+            # A frame that is still running cannot be cleared.
+            with contextlib.suppress(RuntimeError):
+                frame.clear()
 
 
 class _Unwatched(contextlib.AbstractContextManager[None]):
@@ -114,21 +134,39 @@ class Outside:
             self._refusal = ProtocolError(message, place)
         self.check()
 
-    def collect_garbage(self) -> None:
+    def collect_garbage(self, error: BaseException | None = None) -> None:
         """Runs the finalisers of what checked code has left, which would later run unconfined.
 
-        If one of them reaches for the outside, `check_finally` raises the refusal.
+        That includes what only the traceback of an `error` keeps. If a finaliser reaches for the
+        outside, `check_finally` raises the refusal.
+        """
+        # A handler that never returns keeps the lock, and its check is given up.
+        if not self._lock.acquire(timeout=1):
+            return
+        try:
+            with self.hiding_refused_finalisers(), contextlib.suppress(ProtocolError):
+                with self.watched():
+                    if error:
+                        _clear_frames([error, self._refusal])
+                    gc.collect()
+        finally:
+            self._lock.release()
+
+    @contextlib.contextmanager
+    def hiding_refused_finalisers(self) -> Iterator[None]:
+        """Keeps Python from reporting the exceptions of finalisers once a refusal is certain.
+
+        pytest would keep their tracebacks, and with those the objects of a process.
         """
         usual_hook = sys.unraisablehook
 
         def report(unraisable: Any) -> None:
-            if self._refusal is None:
+            if self._refusal is None and not _core.has_tried_to_connect():
                 usual_hook(unraisable)
 
         sys.unraisablehook = report
         try:
-            with contextlib.suppress(ProtocolError), self.watched():
-                gc.collect()
+            yield
         finally:
             sys.unraisablehook = usual_hook
 

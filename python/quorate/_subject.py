@@ -247,17 +247,25 @@ class Subject(Declaration):
         """
         self.histories.close()
         # A collection takes longer than a small check, so it is made only if it may run code.
-        has_finalisers = any("__del__" in vars(cls) for cls in self.inspection.classes)
-        if has_finalisers or self.has_replay or self.inspection.uses_packages:
+        if self._has_finalisers() or self.has_replay or self.inspection.uses_packages:
             self.outside.collect_garbage()
         self.outside.check_finally(self.head("on_input"), self.inspection.is_own)
 
-    def close(self) -> None:
+    def _has_finalisers(self) -> bool:
+        return any("__del__" in vars(cls) for cls in self.inspection.classes)
+
+    def close(self, error: BaseException | None = None) -> None:
         """Ends all that a replay has left running or has replaced, after the check."""
         # A report, or a check that was interrupted, leaves processes with `finally` blocks to run.
         if self.histories.has_kept():
             with contextlib.suppress(ProtocolError):
                 _core.call_confined(self.histories.close)
+
+        # The traceback of a refusal keeps the objects of a process for as long as the caller likes.
+        is_refused = isinstance(error, ProtocolError) and not isinstance(error, UnfinishedError)
+        if is_refused and self._has_finalisers():
+            _core.call_confined(functools.partial(self.outside.collect_garbage, error))
+
         self.module_state.close()
         _virtual.uninstall()
         self._watch_modules()

@@ -400,15 +400,26 @@ class Batch:
 """
 
 
-@pytest.mark.parametrize(
-    ("template", "line"),
-    on_linux([(plain, "Batch()"), (design, "Batch()"), (design, "self.batch = Batch()")]),
-)
+#: In the last two, the traceback of another refusal keeps the object.
+BATCHES = [
+    (plain, "Batch()"),
+    (design, "Batch()"),
+    (design, "self.batch = Batch()"),
+    (design, "self.batch = Batch(); os.system('true')"),
+    (design, "batch = Batch(); batch.__del__()"),
+]
+
+
+@pytest.mark.parametrize(("template", "line"), on_linux(BATCHES))
 def test_a_finaliser_runs_before_the_check_ends(template, line, servers, write):
     file = write(template(BATCH.format(port=servers.port), line))
-    with pytest.raises(q.ProtocolError, match="reach the outside"):
-        q.check(load(str(file), "Client"))
-    gc.collect()
+    cls = load(str(file), "Client")
+    with pytest.raises(q.ProtocolError, match="reach the outside") as refused:
+        q.check(cls)
+
+    batch = cls.on_input.__globals__["Batch"]
+    left = [thing for thing in gc.get_objects() if type(thing) is batch]
+    assert all(map(gc.is_finalized, left)), refused
     servers.assert_untouched()
 
 
