@@ -24,23 +24,28 @@ import datetime
 import dis
 import enum
 import functools
+import gc
 import importlib
+import importlib.util
 import inspect
 import os
+import subprocess
 import sys
 import traceback
 import types
+import weakref
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable, code_around_class
+from ._channels import USES_CHANNEL, is_stream_of_channel
 from ._errors import TEST_TOOLS, NeedsReplay, Place, ProtocolError, is_library
 from ._identity import lines_that_compare_processes
 from ._imported_values import Drawn, Imports
 from ._objects import has_equality, slots_of
 from ._roles import PREDICATE, Role, declared
 from ._source import MissingSource, Sources, definition_of, is_generated
-from ._virtual import can_copy_cache
+from ._virtual import can_copy_cache, outside_message
 
 _CHOOSE = "Write self.choose([0, 1]) in a Protocol: both are then searched."
 _CLOCK = "In a Protocol, read the clock with self.now(), and wait with self.set_timer."
@@ -58,12 +63,18 @@ _MODULES = {
     **dict.fromkeys(["sqlite3", "_sqlite3", "dbm", "shelve", "shutil", "tempfile"], _OUTSIDE),
     **dict.fromkeys(["urllib.request", "http.client", "smtplib", "concurrent.futures"], _OUTSIDE),
     **dict.fromkeys(["asyncio", "_asyncio"], _WAIT),
-    **dict.fromkeys(["ctypes", "gc", "importlib"], _OUTSIDE),
+    **dict.fromkeys(["atexit", "ctypes", "gc", "importlib"], _OUTSIDE),
 }
 _BUILTINS = {
     **dict.fromkeys(["id", "hash"], _UNIQUE),
     **dict.fromkeys(["open", "input", "eval", "exec", "globals", "__import__"], _OUTSIDE),
 }
+
+#: The modules of Python that only compute. Any other one may lead to a socket or a pipe.
+_COMPUTING = frozenset(
+    "abc bisect builtins collections copy dataclasses enum fractions functools hashlib heapq "
+    "itertools json math operator re reprlib statistics string struct types typing zlib".split()
+)
 
 _CONTAINERS = (list, dict, set, collections.deque, bytearray)
 _DESCRIPTORS = (property, classmethod, functools.cached_property, functools.partialmethod)
@@ -99,6 +110,12 @@ def _forbidden_module(module: Any) -> str | None:
     return None
 
 
+def _may_do_io(module: Any) -> bool:
+    """Returns true for the name of a module of Python that may do more than to compute."""
+    package = str(module).partition(".")[0]
+    return package in sys.stdlib_module_names and package.lstrip("_") not in _COMPUTING
+
+
 def _changed(handler: str, name: str, place: Place) -> ProtocolError:
     return ProtocolError(f"{handler} changed {name}, which all processes share. {_KEEP}", place)
 
@@ -114,6 +131,35 @@ def instructions(code: types.CodeType) -> Iterator[tuple[dis.Instruction, Place]
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType):
             yield from instructions(constant)
+
+
+def local_imports(function: types.FunctionType) -> Iterator[tuple[str, Place]]:
+    """Yields the full name of each module that a function imports for itself, with the line."""
+    listed = [pair for pair in instructions(function.__code__) if pair[0].opname != "EXTENDED_ARG"]
+    for index, (instruction, place) in enumerate(listed):
+        if instruction.opname != "IMPORT_NAME":
+            continue
+
+        # The two instructions before it load the number of dots, and the names after `import`.
+        dots, members = (earlier.argval for earlier, _ in listed[index - 2 : index])
+        package = function.__globals__.get("__package__")
+        try:
+            name = importlib.util.resolve_name("." * dots + instruction.argval, package)
+        except ImportError:
+            # The function gets the same exception, if it comes so far.
+            continue
+        yield name, place
+
+        # `from package import module` imports both. The caller has imported the package by now.
+        parent = sys.modules.get(name)
+        for member in members if members and hasattr(parent, "__path__") else ():
+            if member not in vars(parent) or isinstance(vars(parent)[member], types.ModuleType):
+                yield f"{name}.{member}", place
+
+
+def defaults_of(function: types.FunctionType) -> list[Any]:
+    """Returns the default arguments of a function."""
+    return [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
 
 
 def own_uses(cls: type, name: str) -> tuple[list[Place], bool]:
@@ -200,6 +246,8 @@ class Inspection:
         self.classes: list[type] = []
         #: The user's functions that handlers can reach.
         self.functions: list[types.FunctionType] = []
+        #: The name and the value of each attribute of the user's objects that handlers can reach.
+        self.fields: list[tuple[str, Any]] = []
         #: The user's functions that are an `async def`.
         self.coroutines: list[Any] = []
         #: The user's functions with a cache, such as `functools.cache`, that replayed code uses.
@@ -215,6 +263,8 @@ class Inspection:
         #: Whether the code names `asyncio`, or a package that is not a part of Python.
         self.uses_asyncio = False
         self.uses_packages = False
+        #: Whether the code names a part of Python that may write somewhere, such as a logger.
+        self.may_do_io = False
         #: Whether the code names `time` or `datetime`.
         self.uses_clock = False
         #: Whether replayed code may tell an object from its copy, by `is` or `id`.
@@ -399,6 +449,7 @@ class Inspection:
         if thing is type:
             self.needs_exact_types = True
         self._refuse_forbidden(thing, use)
+        _refuse_stream(thing, use)
 
         if isinstance(thing, types.FunctionType):
             yield from self._visit_function(thing, use)
@@ -431,7 +482,9 @@ class Inspection:
         if self._is_own_module(cls.__module__) or cls is types.SimpleNamespace:
             yield cls, use
             yield getattr(thing, "__dict__", None), use
+            self.fields += getattr(thing, "__dict__", {}).items()
             for slot in slots_of(cls):
+                self.fields.append((slot, getattr(thing, slot, None)))
                 self._slots.append((thing, slot, getattr(thing, slot, None), use))
                 self._watched.add(id(thing))
                 yield getattr(thing, slot, None), use
@@ -462,6 +515,8 @@ class Inspection:
             # A bound method, a property or a partial function leads on to the user's code.
             for name in ("__wrapped__", "__func__", "__self__", "fget", "fset", "func", "args"):
                 yield getattr(thing, name, None), use
+            if isinstance(thing, functools.partial | functools.partialmethod):
+                yield tuple(thing.keywords.values()), use
 
         elif thing is os.environ:
             # No step can change it, because a replay refuses that.
@@ -475,6 +530,7 @@ class Inspection:
     def _visit_class(self, cls: type, use: Use) -> _Parts:
         """Visits the methods and the class attributes of each of the user's bases of a class."""
         for base in cls.__mro__:
+            self.may_do_io |= _may_do_io(base.__module__)
             if base in self._bases or not self._is_own_module(base.__module__):
                 continue
             self._bases.add(base)
@@ -527,6 +583,9 @@ class Inspection:
         modules: list[Any]
         if isinstance(thing, types.ModuleType):
             modules = [thing.__name__]
+        elif thing is weakref.finalize:
+            # Its callback may run when Python exits.
+            modules = ["atexit"]
         elif callable(thing):
             # `random.choice` is a bound method, which is recognised by the class of its object.
             owner = getattr(thing, "__self__", None)
@@ -542,6 +601,7 @@ class Inspection:
             is_of_python = package in sys.stdlib_module_names or package in (__package__, "None")
             if not (is_of_python or package in TEST_TOOLS or self._is_own_module(str(module))):
                 self.uses_packages = True
+            self.may_do_io |= _may_do_io(module)
 
             forbidden = _forbidden_module(module)
             self.uses_asyncio |= forbidden in ("asyncio", "_asyncio")
@@ -565,11 +625,14 @@ class Inspection:
         # If code names the function, it can also keep state in the function's attributes.
         if use.function:
             yield vars(function), use._replace(name=f"an attribute of {name}")
+            self.fields += vars(function).items()
         head = (code.co_filename, code.co_firstlineno)
-        for default in (*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()):
+        for default in defaults_of(function):
             yield default, Use(name, f"a default argument of {name}", head)
 
         yield from self._visit_code(function)
+        for module, place in local_imports(function):
+            yield from self._visit_import(module, Use(name, module, place))
 
     def _visit_code(self, function: types.FunctionType) -> _Parts:
         """Visits each global and outer variable that a function names, and notes its attributes."""
@@ -598,8 +661,6 @@ class Inspection:
                 thing = function.__globals__.get(operand, getattr(builtins, operand, None))
             elif is_outer:
                 thing = outer_variables.get(operand)
-            elif operation == "IMPORT_NAME":
-                yield from self._visit_import(operand, Use(name, operand, place))
             elif operation.endswith(("_ATTR", "_METHOD")):
                 self._note_attribute(instruction, loaded, place)
                 if module:
@@ -685,6 +746,22 @@ class Inspection:
             self._watch_namespace(thing, use)
         if within is None or self._is_own_module(within.__name__):
             yield thing, use
+
+
+def _refuse_stream(thing: Any, use: Use) -> None:
+    """Refuses a stream over a socket or a pipe, and an object of Python that writes to one.
+
+    `print` and `csv` fill its buffer from C, where no profiler sees it.
+    """
+    streams = [thing]
+    if type(thing) is subprocess.Popen:
+        streams = [thing.stdin]
+    elif type(thing).__module__ == "_csv":
+        streams = [getattr(part, "__self__", None) for part in gc.get_referents(thing)]
+
+    if any(map(is_stream_of_channel, streams)):
+        subject = f"Through {use.name}, this"
+        raise ProtocolError(outside_message(USES_CHANNEL, subject), use.place)
 
 
 def _only_names_allowed_class(thing: Any, following: dis.Instruction) -> bool:

@@ -162,8 +162,11 @@ class Subject(Declaration):
         """Returns the context in which the user's code runs outside of a replay.
 
         Without packages it can hardly reach the outside, and a profiler would only slow it down.
+        But a logger, say, may lead to an open socket. The mark of a refused write is only in
+        `errno`, and may be overwritten before the code returns.
         """
-        if self.inspection.uses_packages or self._watches_all_code:
+        may_write = self.inspection.may_do_io and self.outside.may_have_channels
+        if self.inspection.uses_packages or may_write or self._watches_all_code:
             return self.outside.watched()
         return self.outside.unwatched
 
@@ -243,14 +246,26 @@ class Subject(Declaration):
         `class.rs` calls it on the confined thread, before it gives any answer.
         """
         self.histories.close()
-        self.outside.check_finally(self.head("on_input"))
+        # A collection takes longer than a small check, so it is made only if it may run code.
+        if self._has_finalisers() or self.has_replay or self.inspection.uses_packages:
+            self.outside.collect_garbage()
+        self.outside.check_finally(self.head("on_input"), self.inspection.is_own)
 
-    def close(self) -> None:
+    def _has_finalisers(self) -> bool:
+        return any("__del__" in vars(cls) for cls in self.inspection.classes)
+
+    def close(self, error: BaseException | None = None) -> None:
         """Ends all that a replay has left running or has replaced, after the check."""
         # A report, or a check that was interrupted, leaves processes with `finally` blocks to run.
         if self.histories.has_kept():
             with contextlib.suppress(ProtocolError):
                 _core.call_confined(self.histories.close)
+
+        # The traceback of a refusal keeps the objects of a process for as long as the caller likes.
+        is_refused = isinstance(error, ProtocolError) and not isinstance(error, UnfinishedError)
+        if is_refused and self._has_finalisers():
+            _core.call_confined(functools.partial(self.outside.collect_garbage, error))
+
         self.module_state.close()
         _virtual.uninstall()
         self._watch_modules()
