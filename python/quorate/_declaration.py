@@ -69,6 +69,9 @@ ASSUMPTIONS = (
 #: The assumption that each call of a role with a SQLite database is one serializable transaction.
 _SERIALIZABLE = "serializable"
 
+#: What a proof assumes of the clock of replayed code, in a model without clocks.
+_EXACT_CLOCK = ("its clock is never set back", "no two readings of it coincide")
+
 #: The default of `delay`, in milliseconds.
 _DELAY_MS = 10
 
@@ -96,6 +99,9 @@ class Declaration:
 
     `overrides` replaces what the class declares, and the class in its "properties" the predicates.
     """
+
+    #: Whether an option of the question gives bounds on clocks. The engines do not pass them on.
+    has_clocks_option = False
 
     def __init__(
         self,
@@ -156,10 +162,10 @@ class Declaration:
         self._read_durable()
         self._read_defaults()
         self._read_switches()
+        self._read_clocks()
         self._read_assumptions()
         self._read_failed_calls()
         self._read_delay()
-        self._read_clocks()
         self._read_replay_settings()
         if not self.is_graded:
             refuse_ignored_declarations(self)
@@ -451,6 +457,11 @@ class Declaration:
         self.has_delay = True
         self.delay_ticks = ticks
 
+    def note_clocks_option(self) -> None:
+        """Notes that an option gives bounds on clocks, which the verdict must not contradict."""
+        self.has_clocks_option = True
+        self.guarantees = [clause for clause in self.guarantees if clause not in _EXACT_CLOCK]
+
     def _read_clocks(self) -> None:
         """Reads the bounds on clocks. A class that calls `self.now` has the usual ones."""
         readings = []
@@ -473,6 +484,8 @@ class Declaration:
 
         #: The bounds as a text, or `None` if the class has no clocks.
         self.clocks = str(declared) if is_declared else str(Clocks()) if readings else None
+        #: Whether the class declares a resolution.
+        self.has_coarse_clock = isinstance(declared, Clocks) and bool(declared.resolution)
 
     def _read_assumptions(self) -> None:
         """Reads the assumptions that a class relies on, and that a check therefore leaves alone."""
@@ -519,8 +532,11 @@ class Declaration:
                 "replayed code does not depend on the order of sets, or on the values of ids",
                 "no time passes while it computes",
             ]
-            if self.inspection.uses_clock:
-                self.guarantees.append("its clock is never set back")
+            # With clocks the model states these itself, and no proof rests on a reading.
+            may_read_clock = self.inspection.uses_clock or "time" in self.inspection.attributes
+            has_clocks = self.clocks is not None or self.has_clocks_option
+            if (may_read_clock or self.inspection.uses_packages) and not has_clocks:
+                self.guarantees += _EXACT_CLOCK
 
         # A check imports each module once, whereas each real process would import it for itself.
         if self.inspection.uses_packages:

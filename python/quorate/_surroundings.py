@@ -88,6 +88,10 @@ class Surroundings(_virtual.World):
         #: Whether each reading is a `float`, and whether the engines give its number.
         self._has_floats = self._role in handlers.subject.numeric_roles  # type: ignore[attr-defined]
         self.has_engine_clock = self._has_floats and handlers.has_clocks
+        #: Whether the class declares a resolution, so that two readings can coincide.
+        self._is_coarse = handlers.subject.has_coarse_clock
+        #: The number of readings so far, without those by which `asyncio` sets its timers.
+        self._reading_count = 0
         #: The clock of the engines at the latest event, and the latest reading that code has got.
         self._engine_ticks = 0
         self._read_ticks = 0
@@ -161,7 +165,8 @@ class Surroundings(_virtual.World):
         # Code divides by the difference of two readings, or reads until the clock has moved.
         if not self.step.is_in_condition:
             self.timeline.elapsed += 1
-            self._read_ticks += 1
+            self._read_ticks += not self._is_coarse
+            self._reading_count += 1
             self.note_reading()
         return self.same_seconds(start)
 
@@ -185,9 +190,25 @@ class Surroundings(_virtual.World):
             return start + self._read_ticks / TICKS
         if self._numbers is not None:
             return start + (self._numbers.ticks[self.timeline.now] + self.timeline.elapsed) / TICKS
-        return _virtual.Time(self, {self.timeline.now: 1}, start + self.timeline.elapsed / TICKS)
+        seconds = start + self.timeline.elapsed / TICKS
+        return _virtual.Time(self, {self.timeline.now: 1}, seconds, self._reading_count)
+
+    def _require_exact_clock(self) -> None:
+        """Lets the check start again with random runs, if the model has clocks.
+
+        The timeline knows no pause, drift, resolution or jump, so nothing that it says of a reading
+        is sure then. That also holds if the class declares none of them, because an option or the
+        test of an assumption can add each.
+        """
+        if self.may_pause or self._subject.has_clocks_option:
+            self.need_numbers()
+
+    def relate_readings(self) -> None:
+        self._require_exact_clock()
 
     def seconds_at(self, moment: int) -> float:
+        self._require_exact_clock()
+
         # A boot has only one time, so a proof does not cover a quick restart or a late start.
         if moment == BOOT and not self._has_shown_boot and self._can_choose():
             self._has_shown_boot = True
@@ -222,6 +243,7 @@ class Surroundings(_virtual.World):
         return asyncio._get_running_loop() is not None and not self.step.is_in_condition
 
     def holds(self, bound: Bound) -> bool:
+        self._require_exact_clock()
         known = self.timeline.decides(bound)
         if known is not None:
             return known
@@ -235,6 +257,13 @@ class Surroundings(_virtual.World):
         return holds
 
     def need_numbers(self) -> NoReturn:
+        # A saved run does not tell the package of that option, so it could not be repeated.
+        if self._subject.has_clocks_option and not self.may_pause:
+            self.refuse(
+                "This uses a reading of the clock, which the option clocks alone does not reach. "
+                "Write clocks = q.Clocks() in the checked class."
+            )
+
         error = NeedsNumbers("This needs the number of a time.", running_place())
         error.role = self._role
         error.is_timed = self._is_timed

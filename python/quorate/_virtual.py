@@ -119,6 +119,9 @@ class World:
         """Decides a comparison of two `Time`s."""
         raise NotImplementedError
 
+    def relate_readings(self) -> None:
+        """Says that code gets a number for the time between two readings of one event."""
+
     def seconds_at(self, moment: int) -> float:
         """Returns the time of a moment, which is fixed from then on."""
         raise NotImplementedError
@@ -240,9 +243,13 @@ class Time:
     again, and gives it one at each reading.
     """
 
-    __slots__ = ("_constant", "_factors", "_world")
+    __slots__ = ("_constant", "_factors", "_reading", "_world")
 
-    def __init__(self, world: World, factors: dict[int, float], constant: float) -> None:
+    def __init__(
+        self, world: World, factors: dict[int, float], constant: float, reading: int | None
+    ) -> None:
+        """`reading` identifies the reading from which it is computed. It is `None` for several."""
+        self._reading = reading
         self._world = world
         self._factors = factors
         self._constant = constant
@@ -257,11 +264,13 @@ class Time:
         return float if _here.is_unobserved else self._need_float()
 
     def __add__(self, other: Any) -> Any:
-        factors = dict(self._factors)
+        factors, reading = dict(self._factors), self._reading
         if type(other) is Time:
             # Only a predicate can get the times of two processes.
             if other._world is not self._world:
                 return float(self) + float(other)
+            if other._reading != reading:
+                reading = None
             for moment, factor in other._factors.items():
                 factors[moment] = factors.get(moment, 0) + factor
                 if not factors[moment]:
@@ -271,14 +280,16 @@ class Time:
             return float(self) + other
 
         constant = self._constant + other
+        if not factors and reading is None and not _here.is_unobserved:
+            self._world.relate_readings()
         is_number = not factors or not math.isfinite(constant)
-        return constant if is_number else Time(self._world, factors, constant)
+        return constant if is_number else Time(self._world, factors, constant, reading)
 
     def __mul__(self, scale: Any) -> Any:
         if type(scale) not in (int, float) or not 0 < abs(scale) < math.inf:
             return float(self) * scale
         factors = {moment: factor * scale for moment, factor in self._factors.items()}
-        return Time(self._world, factors, self._constant * scale)
+        return Time(self._world, factors, self._constant * scale, self._reading)
 
     __radd__ = __add__
     __rmul__ = __mul__

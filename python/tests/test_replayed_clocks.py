@@ -1,0 +1,75 @@
+"""Replayed code that reads `time` gets no proof under bounds that its timeline does not model."""
+
+import asyncio
+import time
+
+import pytest
+from conftest import quorate
+
+import quorate as q
+
+DISTINCT = "no two readings of it coincide"
+
+
+class Stamper(q.Protocol, n=1, f=0):
+    async def on_input(self):
+        deleted_at = time.time()
+        await asyncio.sleep(0.001)
+        assert time.time() > deleted_at
+
+
+def test_a_proof_without_clocks_says_that_readings_differ():
+    class OnLoop(q.Protocol, n=1, f=0):
+        async def on_input(self):
+            loop = asyncio.get_running_loop()
+            assert loop.time() < loop.time()
+
+    for design in Stamper, OnLoop:
+        verdict = q.check(design)
+        assert verdict.proved and DISTINCT in verdict.assumes
+
+
+def test_two_readings_coincide_with_a_declared_resolution():
+    class Coarse(Stamper):
+        clocks = q.Clocks(resolution=15)
+
+    assert q.check(Coarse).violated == ["no-exception"]
+
+
+class Paused(q.Protocol, n=1, f=0):
+    clocks = q.Clocks(pause=500)
+
+    async def on_input(self):
+        start = time.monotonic()
+        assert time.monotonic() - start < 0.1
+
+
+class SetBack(q.Protocol, n=1, f=0, restarts=True):
+    clocks, last = q.Clocks(jump="any"), q.durable(0.0)
+
+    async def start(self):
+        now = time.time()
+        assert now >= self.last
+        self.last = now
+
+
+@pytest.mark.parametrize("design", [Paused, SetBack])
+def test_a_pause_or_a_jump_leaves_no_proof_and_no_contrary_assumption(design):
+    verdict = q.check(design, budget="500ms")
+    assert verdict.outcome != "proved" and "Only random runs" in str(verdict)
+    assert "never set back" not in str(verdict) and DISTINCT not in verdict.assumes
+
+
+def test_the_option_clocks_is_not_ignored():
+    class Declared(Stamper):
+        clocks = q.Clocks()
+
+    coarse = q.Clocks(resolution=15)
+    assert q.check(Declared, clocks=coarse, budget="500ms").outcome != "proved"
+    with pytest.raises(q.ProtocolError, match=r"Write clocks = q.Clocks\(\)"):
+        q.check(Stamper, clocks=coarse)
+
+
+def test_the_command_line_does_not_ignore_it_either():
+    result = quorate("check", f"{__file__}:Stamper", "--clocks", "resolution=15ms")
+    assert "Write clocks = q.Clocks()" in result.stderr
