@@ -102,7 +102,8 @@ class Inspector(_virtual.World):
                     with contextlib.closing(live):
                         live = history.replayer.replay_with_numbers(history, live)
                     self._lives[history_name] = live
-                live.world.transactions.hide_uncommitted()
+                if fault := live.world.transactions.hide_uncommitted():
+                    self.refuse(fault)
                 self._adopt(live, [*live.attributes.values(), *live.changes.values()])
             finally:
                 sys.setprofile(profile)

@@ -1,4 +1,4 @@
-"""Keeps a transaction that the caller of a service has left open from counting as committed.
+"""Keeps a transaction that a handler or a caller has left open from counting as committed.
 
 A SQLite database in memory has one connection, so all callers of its service share one transaction.
 Each would see the writes of the others before they are committed, and nothing would roll back those
@@ -72,16 +72,25 @@ class Transactions:
 
         Python begins one at each write. Predicates would never see those writes, and would hold.
         """
-        is_unasked = any(connection.isolation_level is not None for connection in self._open())
-        if is_unasked and not _may_commit(self._inspection):
+        if self._is_never_committed():
             return _NEVER_COMMITTED.format(call=_shown(request))
         return None
 
-    def hide_uncommitted(self) -> None:
-        """Rolls back what a caller has left open, in a process that only a predicate will read."""
-        if self._caller is not None:
-            for connection in self._open():
-                connection.rollback()
+    def _is_never_committed(self) -> bool:
+        """Returns true if Python has begun a transaction by itself, and no code can end it."""
+        is_unasked = any(connection.isolation_level is not None for connection in self._open())
+        return is_unasked and not _may_commit(self._inspection)
+
+    def hide_uncommitted(self) -> str | None:
+        """Rolls back what any code has left open, in a process that only a predicate will read.
+
+        Returns a refusal if no code could commit it, for the reason that `fault_after` gives.
+        """
+        if self._is_never_committed():
+            return _NEVER_COMMITTED.format(call="A handler")
+        for connection in self._open():
+            connection.rollback()
+        return None
 
 
 def _may_commit(inspection: Inspection) -> bool:

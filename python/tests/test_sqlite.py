@@ -220,3 +220,33 @@ def test_a_reader_cannot_follow_the_ids_of_an_open_transaction():
 
     with pytest.raises(q.ProtocolError, match="select id.*has left a transaction open"):
         q.check(Reader)
+
+
+class Saver(q.Protocol, n=1, f=0):
+    assumes, is_acked = ["serializable"], False
+
+    def start(self):
+        self.connection = database("create table rows (id)")()
+
+    async def on_input(self):
+        self.connection.execute("insert into rows values (1)")
+        self.is_acked = True
+
+    def invariant_saved(self):
+        assert not self.is_acked or self.connection.execute("select * from rows").fetchall()
+
+
+def test_a_transaction_that_a_handler_leaves_open_does_not_count():
+    # Only the transactions of calls were hidden, so both of these were proved.
+    class Committer(Saver):
+        commits = q.parameter(True)
+
+        async def on_input(self):
+            await super().on_input()
+            if self.commits:
+                self.connection.commit()
+
+    with pytest.raises(q.ProtocolError, match="A handler leaves a transaction open"):
+        q.check(Saver)
+    assert q.check(Committer, set={"commits": False}).violated == ["saved"]
+    assert q.check(Committer).proved
