@@ -6,15 +6,16 @@ import contextlib
 import inspect
 import sys
 import types
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn, TypeVar
 
 from . import _virtual
 from ._api import Step
-from ._errors import NeedsReplay, ProtocolError, is_of_python
+from ._errors import NeedsReplay, Place, ProtocolError, is_of_python
 from ._live import Live
 from ._module_state import Changes, ModuleState
 from ._places import running_place
+from ._redis_view import DEPENDS_ON_EXPIRY, EVALUATIONS_MAX, TOO_MANY_KEYS, RedisView
 from ._replay import Histories, one_at_a_time
 
 T = TypeVar("T")
@@ -65,10 +66,16 @@ class Inspector(_virtual.World):
     """
 
     def __init__(
-        self, histories: Histories, module_state: ModuleState, predicate: str, has_floats: bool
+        self,
+        histories: Histories,
+        module_state: ModuleState,
+        predicate: str,
+        has_floats: bool,
+        expiries: Sequence[bool] = (),
     ) -> None:
         """If it `has_floats`, its processes get a float in the place of each `Time`."""
         self._has_floats = has_floats
+        self.redis = RedisView(expiries, self.refuse)
         #: The latest process that it has shown with a `Time`.
         self.with_open_times: Live | None = None
         self._module_state = module_state
@@ -104,7 +111,8 @@ class Inspector(_virtual.World):
                     self._lives[history_name] = live
                 if fault := live.world.transactions.hide_uncommitted():
                     self.refuse(fault)
-                self._adopt(live, [*live.attributes.values(), *live.changes.values()])
+                roots = [*live.attributes.values(), *live.changes.values()]
+                self.redis.watch(self._adopt(live, roots))
             finally:
                 sys.setprofile(profile)
 
@@ -112,10 +120,12 @@ class Inspector(_virtual.World):
         self._enter(live)
         return live.attributes[name]
 
-    def _adopt(self, live: Live, roots: list[Any]) -> None:
-        """Notes that the objects to which `roots` lead belong to a process."""
-        for thing in self._module_state.private_objects(roots):
+    def _adopt(self, live: Live, roots: list[Any]) -> list[Any]:
+        """Notes that the objects to which `roots` lead belong to a process, and returns them."""
+        things = self._module_state.private_objects(roots)
+        for thing in things:
             self._owners.setdefault(id(thing), (live, thing))
+        return things
 
     def _enter(self, live: Live | None) -> None:
         """Gives the predicate the world of a process. `None` makes way for a replay."""
@@ -195,12 +205,17 @@ class Inspector(_virtual.World):
 
 
 def inspected(
-    subject: Any, predicate: str, evaluate: Callable[[Inspector], T], holds: Callable[[T], bool]
+    subject: Any,
+    predicate: str,
+    kind: str,
+    place: Place | None,
+    evaluate: Callable[[Inspector], T],
+    holds: Callable[[T], bool],
 ) -> T:
     """Returns the result of a predicate that may read the objects of replayed processes.
 
     If it fails on an object with a `Time`, it must fail with floats too. Otherwise the check starts
-    again with floats.
+    again with floats. It is refused if its result depends on whether a key of Redis has expired.
     """
     inspector = Inspector(subject.histories, subject.module_state, predicate, has_floats=False)
     try:
@@ -217,6 +232,23 @@ def inspected(
             holds_with_floats = holds(evaluate(second))
         if holds_with_floats:
             inspector.with_open_times.need_numbers()
+
+    # An invariant that fails needs no time to pass for that, so its counterexample is real. Any
+    # other result may change as keys expire, as that of `is_final` does after the last event.
+    if kind == "invariant" and not holds(result):
+        return result
+    evaluation_count = 1
+    while expiries := inspector.redis.next_expiries():
+        evaluation_count += 1
+        if evaluation_count > EVALUATIONS_MAX:
+            raise ProtocolError(TOO_MANY_KEYS.format(predicate=predicate), place)
+
+        inspector = Inspector(subject.histories, subject.module_state, predicate, False, expiries)
+        with inspector.activated():
+            is_same = holds(evaluate(inspector)) == holds(result)
+        if not is_same:
+            key = inspector.redis.last_expired()
+            raise ProtocolError(DEPENDS_ON_EXPIRY.format(predicate=predicate, key=key), place)
     return result
 
 

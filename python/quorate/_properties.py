@@ -632,7 +632,14 @@ class Property:
             self._inspector = inspector
             return self._truth_of_view(driver, who, view)
 
-        return inspected(self._subject, self._method, evaluate, lambda result: result[0][1])
+        return inspected(
+            self._subject,
+            self._method,
+            self.kind,
+            self.place,
+            evaluate,
+            lambda result: result[0][1],
+        )
 
     def _truth_of_view(self, driver: Driver, who: int | None, view: Any) -> tuple[Truth, int]:
         states, messages, outputs = view

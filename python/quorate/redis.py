@@ -42,7 +42,9 @@ class _Session:
 class Server(fakeredis.FakeRedis):
     """A Redis for `q.role`, which keeps the state of each connection of a client.
 
-    It is a `fakeredis.FakeRedis`, so a predicate reads it as in `server.get("lock")`.
+    It is a `fakeredis.FakeRedis`, so a predicate reads it as in `server.get("lock")`. If a client
+    uses another database than 0, the predicate begins with `server.select(db)`. A predicate is
+    refused if its result depends on whether a key has expired since the latest command.
     """
 
     def __init__(self) -> None:

@@ -174,3 +174,81 @@ def test_what_cannot_be_served_is_refused(words):
 
     with pytest.raises(q.ProtocolError, match=words):
         q.check(Mistaken)
+
+
+class Holder(Client):
+    holds = False
+
+    async def on_input(self):
+        self.holds = await patient(self.server).set("lock", "me", px=100)
+        await asyncio.sleep(10)
+        self.holds = False
+
+
+class BareHolder(Holder):
+    server = q.role(fakeredis.FakeRedis)
+
+    async def on_input(self):
+        self.holds = await self.server.set("lock", "me", px=100)
+
+
+@pytest.mark.parametrize(
+    ("design", "read"),
+    [
+        (Holder, lambda server: server.exists("lock")),
+        (Holder, lambda server: server.keys()),
+        (BareHolder, lambda server: server.get("lock")),
+    ],
+)
+def test_an_invariant_that_needs_a_key_not_to_expire_is_refused(design, read):
+    # The clock of the server stood still after its last command, so this was proved.
+    class Trusting(design):
+        def invariant_has_key(self, server):
+            assert not self.holds or read(server)
+
+    with pytest.raises(q.ProtocolError, match="whether the key 'lock' has expired"):
+        q.check(Trusting)
+
+
+def test_a_key_that_will_expire_is_no_deadlock():
+    class Ending(Holder):
+        @staticmethod
+        def is_final(server):
+            return not server.exists("lock")
+
+    with pytest.raises(q.ProtocolError, match="whether the key 'lock' has expired"):
+        q.check(Ending)
+
+
+def test_an_invariant_that_no_expiry_can_break_gets_its_verdict():
+    class Careful(Holder):
+        @staticmethod
+        def invariant_mine(server):
+            assert server.get("lock") in (None, b"me") and server.ttl("lock") != -1
+
+        @staticmethod
+        def invariant_never_locked(server):
+            assert not server.exists("lock")
+
+    assert q.check(Careful, require="mine").outcome == "proved"
+    assert q.check(Careful, require="never-locked").violated == ["never-locked"]
+
+
+def test_a_predicate_must_select_the_database_of_its_client():
+    # It read the empty database 0, and so held.
+    class Elsewhere(Client):
+        async def on_input(self):
+            await patient(self.server, db=2).rpush("jobs", 1, 1)
+
+        @staticmethod
+        def invariant_blind(server):
+            assert server.llen("jobs") <= 1
+
+        @staticmethod
+        def invariant_selecting(server):
+            server.select(2)
+            assert server.llen("jobs") <= 1
+
+    with pytest.raises(q.ProtocolError, match=r"server.select\(2\)"):
+        q.check(Elsewhere, require="blind")
+    assert q.check(Elsewhere, require="selecting").violated == ["selecting"]
