@@ -556,8 +556,14 @@ class Live:
 
         That loop makes the task only in the next turn, so the blocks run in the turn after it.
         """
-        if self._loop.is_running():
-            self._loop.call_soon(self._loop.create_task, generator.aclose())
+        if not self._loop.is_running():
+            return
+
+        # The last reference to a cancelled task is dropped between two callbacks. The context
+        # there belongs to no process, so a call of a service would not find its caller.
+        context = contextvars.copy_context() if running.get() is self else contextvars.Context()
+        context.run(running.set, self)
+        self._loop.call_soon(self._loop.create_task, generator.aclose(), context=context)
 
     def run_callback(self) -> None:
         """Runs the next callback, and raises an exception that it has left uncaught."""
@@ -617,11 +623,13 @@ class Live:
             return callback.__self__ not in self._loop.private_tasks
 
         name = getattr(callback, "__name__", "")
+        function = callback.func if type(callback) is functools.partial else callback
         module = getattr(callback, "__module__", None) or ""
         if name in ("_on_timeout", "cancel"):
             # In a process that does nothing else, nobody can see the cancelled future.
             return len(self._loop.tasks) > 1 or self._is_listening() or self._expects_interruption()
-        if name == "_set_result_unless_cancelled" or module == Waits.__module__:
+        is_of_wait = getattr(function, "__module__", None) == Waits.__module__
+        if name == "_set_result_unless_cancelled" or is_of_wait:
             return False
         return None if module.startswith("asyncio.") and name.startswith("_") else True
 

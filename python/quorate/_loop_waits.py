@@ -63,6 +63,16 @@ def _has_bytes(reply: Any) -> bool:
     return isinstance(reply, bytes)
 
 
+def _resume(future: asyncio.Future[Any]) -> None:
+    if not future.done():
+        future.set_result(None)
+
+
+def _time_out(future: asyncio.Future[Any]) -> None:
+    if not future.done():
+        future.set_exception(TimeoutError())
+
+
 class Waits:
     """The waits of one process that have begun and not ended."""
 
@@ -122,17 +132,11 @@ class Waits:
             self._send_calls(awaited, None)
             return {} if kind == "quorum" else []
 
-        def expire() -> None:
-            if future.done():
-                return
-            if kind == "sleep":
-                future.set_result(None)
-            else:
-                future.set_exception(TimeoutError())
-
         self._world.counts.count_wait(awaited.place)
         # As in `asyncio`, a timeout starts before the calls that it limits.
-        timer = self._timers.add_own(awaited, expire)
+        timer = self._timers.add_own(
+            awaited, functools.partial(_resume if kind == "sleep" else _time_out, future)
+        )
         numbers = self._send_calls(awaited, _Calls(awaited, future))
         try:
             if kind == "until":
@@ -144,6 +148,9 @@ class Waits:
                 self.calls.pop(number, None)
             if timer:
                 timer.cancel()
+            # The future has its exception, whose traceback has this frame. That cycle would keep
+            # the frames of the callers, and so an async generator in one would never be closed.
+            del future
 
     async def _wait_for_text(self, awaited: Awaitable) -> Any:
         """Waits for a reply that a real client would have decoded, and refuses one with bytes."""
@@ -160,9 +167,7 @@ class Waits:
         action = free_name(name, self.resumable)
         context = contextvars.copy_context()
         resumable = Resumable(
-            lambda: future.done() or future.set_result(None),
-            lambda: context.run(condition),
-            is_prompt,
+            functools.partial(_resume, future), lambda: context.run(condition), is_prompt
         )
         self.resumable[action] = resumable
         try:
@@ -170,6 +175,8 @@ class Waits:
         finally:
             if self.resumable.get(action) is resumable:
                 del self.resumable[action]
+            # Both lead to the exception of a timeout, which would make a cycle as in `wait`.
+            del future, resumable
 
         # An event that has overlapped the action may have made the condition false again.
         if not condition():
