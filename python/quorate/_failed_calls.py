@@ -29,8 +29,20 @@ _BROAD_NAMES = {"Exception", "BaseException"}
 
 
 def is_failed_call(error: BaseException) -> bool:
-    """Returns true for the error with which a call has failed."""
-    return isinstance(error, ConnectionError) and error.args == (_TEXT,)
+    """Returns true for the error with which a call has failed, or a client's translation of it.
+
+    redis-py raises a `ConnectionError` of its own. An exception of any other kind may be a bug in
+    the code that handles the failure, so its cause does not excuse it.
+    """
+    chain = [error]
+    for link in chain:
+        if isinstance(link, ConnectionError) and link.args == (_TEXT,):
+            return True
+        cause = link.__cause__ or link.__context__
+        is_of_connection = any(base.__name__ == "ConnectionError" for base in type(link).__mro__)
+        if is_of_connection and cause is not None and cause not in chain:
+            chain.append(cause)
+    return False
 
 
 def handles_failed_calls(functions: Iterable[types.FunctionType], sources: Sources) -> bool:
