@@ -457,11 +457,6 @@ class Declaration:
         self.has_delay = True
         self.delay_ticks = ticks
 
-    def note_clocks_option(self) -> None:
-        """Notes that an option gives bounds on clocks, which the verdict must not contradict."""
-        self.has_clocks_option = True
-        self.guarantees = [clause for clause in self.guarantees if clause not in _EXACT_CLOCK]
-
     def _read_clocks(self) -> None:
         """Reads the bounds on clocks. A class that calls `self.now` has the usual ones."""
         readings = []
@@ -546,6 +541,11 @@ class Declaration:
         files = self.inspection.files_that_may_draw()
         if files:
             self.guarantees.append(f"it uses no id or time from the import of {', '.join(files)}")
+
+    def note_clocks_option(self) -> None:
+        """Notes that an option gives bounds on clocks, which the verdict must not contradict."""
+        self.has_clocks_option = True
+        self.guarantees = [clause for clause in self.guarantees if clause not in _EXACT_CLOCK]
 
     def _check_construction(self, cls: Any) -> None:
         """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""
