@@ -220,18 +220,23 @@ def test_a_key_that_will_expire_is_no_deadlock():
         q.check(Ending)
 
 
-def test_an_invariant_that_no_expiry_can_break_gets_its_verdict():
-    class Careful(Holder):
+@pytest.mark.parametrize("design", [BareHolder, pytest.param(Holder, marks=pytest.mark.full_size)])
+def test_an_invariant_that_no_expiry_can_break_is_proved(design):
+    class Careful(design):
         @staticmethod
         def invariant_mine(server):
             assert server.get("lock") in (None, b"me") and server.ttl("lock") != -1
 
+    assert q.check(Careful).outcome == "proved"
+
+
+def test_an_invariant_that_fails_before_any_expiry_is_violated():
+    class Locking(BareHolder):
         @staticmethod
         def invariant_never_locked(server):
             assert not server.exists("lock")
 
-    assert q.check(Careful, require="mine").outcome == "proved"
-    assert q.check(Careful, require="never-locked").violated == ["never-locked"]
+    assert q.check(Locking).violated == ["never-locked"]
 
 
 def test_a_predicate_must_select_the_database_of_its_client():
