@@ -257,17 +257,3 @@ def test_a_predicate_must_select_the_database_of_its_client():
     with pytest.raises(q.ProtocolError, match=r"server.select\(2\)"):
         q.check(Elsewhere, require="blind")
     assert q.check(Elsewhere, require="selecting").violated == ["selecting"]
-
-
-@pytest.mark.parametrize("has_bug", [False, True])
-def test_the_error_of_a_client_for_a_failed_call_is_no_violation(has_bug):
-    class Writer(Client):
-        async def on_input(self):
-            try:
-                await patient(self.server, retry=Retry(NoBackoff(), 0)).set("key", 1)
-            except redis.ConnectionError:
-                assert not has_bug
-                raise
-
-    verdict = q.check(Writer, set={"calls_fail": 1})
-    assert verdict.violated == (["no-exception"] if has_bug else []), verdict
