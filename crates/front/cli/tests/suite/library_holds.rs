@@ -4,6 +4,9 @@ use quorate_seeds::{seed, seeds, size};
 
 use crate::libraries::{ask, assert_answer};
 
+/// The option that leaves out the search for liveness, and so shortens a test.
+const SAFETY: &str = "--require mutual-exclusion";
+
 #[track_caller]
 fn assert_two_holders(options: &str, adapter: &str, shown: &str) {
     for seed in seeds(1, 5) {
@@ -89,4 +92,42 @@ fn a_server_restarts_during_the_lease_that_it_has_granted() {
 fn the_servers_of_a_quorum_restart_during_one_hold() {
     assert_two_holders("-n 4 -f 2", "quorum_lock", "restarts from its disk");
     assert_clean("-n 4 -f 2", "quorum_lock saves");
+}
+
+/// The search gave up after 120 s, and counted each release by a call as a test of the lease.
+#[test]
+#[ignore = "needs python3"]
+fn a_hold_that_names_no_end_is_followed_beyond_the_patience() {
+    assert_two_holders("", "flag_lock lease=600 trusts=1200 ticker=10", "still holds it");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_lease_of_a_day_is_found_although_no_timer_hints_at_it() {
+    assert_two_holders("", "flag_lock lease=86400", "still holds it");
+}
+
+/// A holder that had crashed took the key again, and that counted as the end of its lease.
+#[test]
+#[ignore = "needs python3"]
+fn a_leader_that_never_steps_down_is_followed_until_its_lease_ends() {
+    assert_two_holders(SAFETY, "election blind=1000 lingers=600", "");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_long_lease_and_a_lock_without_one_raise_no_alarm() {
+    assert_clean("", "flag_lock lease=600 trusts=500 ticker=50");
+    assert_clean("", "flag_lock");
+}
+
+/// Neither lease ends in any run: the work is over before the first, and the second is too long.
+#[test]
+#[ignore = "needs python3"]
+fn a_key_that_is_given_back_does_not_test_its_lease() {
+    for flaw in ["lease=86400 ticker=1", "lease=259200 trusts=518400 named"] {
+        let adapter = format!("flag_lock {flaw}");
+        let output = ask(&format!("check --guided {} {SAFETY}", size(2, 50)), &adapter);
+        assert_answer(&output, 20, "not-tested", "too few runs lasted until a hold was over");
+    }
 }

@@ -11,7 +11,7 @@
 
 use quorate_adapter::Tenure;
 use quorate_kernel::any::AnyProtocol;
-use quorate_kernel::{Faults, Links, Process, ProcessSet, Protocol as _, Timing};
+use quorate_kernel::{Faults, Process, ProcessSet, Protocol as _, Timing};
 use quorate_simulator::semantics::FaultEvent;
 use quorate_simulator::{EnabledEvent, MessageOutcome, RunPlan};
 
@@ -28,6 +28,9 @@ const EARLY_MESSAGES: usize = 6;
 /// The bounds on delays within which a node has handled a message, also if that waits for a task.
 const SETTLING_DELAYS: u64 = 5;
 
+/// The work of a search, divided by this, may go into waits for holds that do not end.
+const VAIN_WORK_DIVISOR: u64 = 4;
+
 /// What the attacks of one search have learned.
 #[derive(Default)]
 pub(super) struct Attacker {
@@ -36,6 +39,8 @@ pub(super) struct Attacker {
     lease: u64,
     /// Whether a long calm run has shown no hold, so that the library may have none.
     has_waited_in_vain: bool,
+    /// The work of the waits beyond the patience that have shown nothing.
+    vain_work: u64,
 }
 
 /// A calm run in which a node holds a key.
@@ -133,6 +138,9 @@ impl Attacker {
         dice: &mut Dice<'_>,
     ) -> Result<(), End> {
         let mut ran = attack.outlast(runs, dice)?;
+        if !attack.has_crashed && (attack.is_cut_off || !runs.may_cut()) {
+            ran = self.outlast_open_hold(runs, &mut attack, ran)?;
+        }
         let released_at = attack.last_tenure(&ran).and_then(|tenure| tenure.to);
         if let Some(at) = released_at.filter(|at| attack.is_cut_off && *at > attack.ends_at) {
             self.lease = at - attack.ends_at;
@@ -156,6 +164,36 @@ impl Attacker {
         }
         runs.count(&attack.plan, &ran);
         Ok(())
+    }
+
+    /// Goes on waiting beyond the patience while a hold lasts that names no end. Nothing bounds the
+    /// lease behind such a hold, since the other nodes may only compare times and set no timer.
+    ///
+    /// If the work or the events run out first, [`Runs::count`] does not count the hold as tested.
+    fn outlast_open_hold(
+        &mut self,
+        runs: &mut Runs<'_>,
+        attack: &mut Attack,
+        mut ran: Ran,
+    ) -> Result<Ran, End> {
+        let is_open = |tenure: Tenure| tenure.to.is_none() && tenure.expiry.is_none();
+        let work_before = runs.work();
+
+        while attack.last_tenure(&ran).is_some_and(is_open) {
+            let wait = attack.plan.end_time.saturating_sub(attack.ends_at);
+            if wait >= WAIT_MAX {
+                break;
+            }
+
+            let vain_work = self.vain_work + runs.work() - work_before;
+            if ran.is_cut_off || vain_work > runs.work_max / VAIN_WORK_DIVISOR {
+                self.vain_work = vain_work;
+                break;
+            }
+            let end = attack.ends_at + (2 * wait).clamp(1, WAIT_MAX);
+            ran = runs.run_until(&mut attack.plan, end)?;
+        }
+        Ok(ran)
     }
 }
 
@@ -188,9 +226,7 @@ impl Target {
             (silent_from, deaf_from, is_late) = (last_sent + 1, arrival + 1, true);
         }
 
-        let is_cut = |fault: &FaultEvent| matches!(fault, FaultEvent::Cut { .. });
-        let may_cut = (may_delay || model.links == Links::Lossy) && !runs.scripts(is_cut);
-        let is_cut_off = may_cut && dice.random.chance(if is_late { 7 } else { 5 });
+        let is_cut_off = runs.may_cut() && dice.random.chance(if is_late { 7 } else { 5 });
         if is_cut_off {
             let alone = ProcessSet::from_iter([holder]);
             let others = ProcessSet::from_iter(runs.instance.group.others(holder));

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use quorate_adapter::{Config, Facts, Session, Tenure};
 use quorate_fuzzer::{Clients as _, RECOVERY_DURATIONS, STEP_TICKS};
-use quorate_kernel::Process;
+use quorate_kernel::{Links, Process, Timing};
 use quorate_simulator::semantics::{FaultEvent, SystemModel};
 use quorate_simulator::{MessageId, RunPlan, RunSetup, TypeErasedInstance};
 use quorate_trace::{Event, EventKind};
@@ -115,6 +115,14 @@ impl<'r> Runs<'r> {
         scripted.iter().any(|(_, fault)| is_of_kind(fault))
     }
 
+    /// Returns true if a search may cut a node off from the others.
+    pub(super) fn may_cut(&self) -> bool {
+        let model = self.model();
+        let is_cut = |fault: &FaultEvent| matches!(fault, FaultEvent::Cut { .. });
+        (model.timing != Timing::Synchronous || model.links == Links::Lossy)
+            && !self.scripts(is_cut)
+    }
+
     /// Returns how long it is worth waiting for the library, in ticks, if that is its longest
     /// duration.
     pub(super) fn patience(&self, longest: u64) -> u64 {
@@ -197,19 +205,37 @@ impl<'r> Runs<'r> {
     /// Counts a run that has got all its faults and its whole time.
     pub(super) fn count(&mut self, plan: &RunPlan, ran: &Ran) {
         let tenures = ran.facts.tenures();
-        let is_outlasted = |tenure: &Tenure| {
-            let Some(to) = tenure.to else { return false };
-            if tenure.has_crashed {
-                // A crash ends the hold, but not what the other nodes have promised.
-                return tenures.iter().any(|next| next.from >= to);
-            }
-            // A lease that was given back has not shown what happens when it expires. One that
-            // lasts for days is taken for a lock without an end.
-            tenure.expiry.is_none_or(|expiry| expiry <= plan.end_time || expiry > to + WAIT_MAX)
-        };
+        let has_outlasted = tenures.iter().any(|tenure| self.is_outlasted(tenure, tenures, plan));
 
         self.statistics.runs += 1;
-        self.statistics.outlasting_runs += u64::from(tenures.iter().any(is_outlasted));
+        self.statistics.outlasting_runs += u64::from(has_outlasted);
+    }
+
+    /// Returns true if a run has lasted for as long as a lease behind one of its tenures can.
+    fn is_outlasted(&self, tenure: &Tenure, tenures: &[Tenure], plan: &RunPlan) -> bool {
+        let Some(to) = tenure.to else {
+            // Only a hold that survives the longest wait is taken for a lock without a lease.
+            return tenure.expiry.is_none() && plan.end_time >= tenure.from + WAIT_MAX;
+        };
+
+        // A crash ends the hold, but not what the other nodes have promised. They may give the key
+        // back to its holder at once, so only another holder shows that their promise is over.
+        let is_successor = |next: &Tenure| next.from >= to && next.holder != tenure.holder;
+        if tenure.has_crashed && !tenures.iter().any(is_successor) {
+            return false;
+        }
+
+        match tenure.expiry {
+            Some(expiry) => expiry <= plan.end_time,
+            // A crash does not show for how long the holder would have gone on. But a holder that
+            // cannot be cut off may renew its key until it crashes.
+            None if tenure.has_crashed => !self.may_cut(),
+            // A key that a call has given back has not shown what happens when its lease ends.
+            None => {
+                let mut calls = plan.requests.iter().filter(|call| call.process == tenure.holder);
+                !calls.any(|call| call.at > tenure.from && call.at <= to)
+            }
+        }
     }
 
     /// Returns the events of a run. The adapter is not asked again for a run that has been made.
