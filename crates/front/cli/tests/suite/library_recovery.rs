@@ -111,3 +111,23 @@ fn a_node_that_has_stopped_on_purpose_counts_as_down() {
     let blind = ask("check --guided 3 --require converges", "damped_detector 0 retires");
     assert_answer(&blind, 12, "violated: converges", "p2 is down for good");
 }
+
+/// A node that had stopped counted as absent, and no cluster gets by without all its clients.
+#[test]
+#[ignore = "needs python3"]
+fn a_crash_loop_is_stuck() {
+    let trace = temp_folder("library-crash-loop").join("run.toml").display().to_string();
+    let check = format!("check --guided 20 --require progress --trace '{trace}'");
+    for line in [check, format!("run '{trace}'")] {
+        let found = ask(&line, "election pid-file");
+        assert_answer(&found, 12, "violated: progress", "no node ever takes job again");
+    }
+}
+
+/// Such a client was taken for one that has given up on purpose.
+#[test]
+#[ignore = "needs python3"]
+fn a_client_that_could_restart_must_not_fall_silent() {
+    let found = ask("check --guided 20 --require progress", "election dies");
+    assert_answer(&found, 12, "violated: progress", "no node ever takes job again");
+}

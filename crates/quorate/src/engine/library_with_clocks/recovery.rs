@@ -5,7 +5,8 @@
 //! take the whole patience.
 //!
 //! A lock does not say which nodes it needs, and its only server may be the one that stays down. So
-//! it counts as stuck only if a fresh group gets by without the same nodes.
+//! it counts as stuck only if a fresh group gets by without the same nodes. A node that could
+//! restart is not among those: if it has stopped on purpose, it is restarted once more.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -170,16 +171,42 @@ impl Recovery<'_, '_, '_> {
     /// Returns how a run ends whose faults are over at its GST, and its whole plan.
     fn judge(&mut self, faulty: &RunPlan) -> Result<(Ending, RunPlan), End> {
         let mut plan = faulty.clone();
-        let (ending, facts) = self.recover(&mut plan)?;
-        if let Ending::Stuck(index) = ending
-            && self.runs.runner.required[index].name == Facts::PROGRESS
-            && self.runs.session().holds_keys()
-            && !self.runs.config().names_members(self.runs.instance.group.n)
-            && !self.can_do_without(&plan, &self.absent_nodes(&plan, &facts))?
-        {
-            return Ok((Ending::Excused, plan));
+        let (mut ending, mut facts) = self.recover(&mut plan)?;
+
+        // A node may stop after GST because of an earlier fault, and its supervisor restarts it
+        // then too. If it stops again, a whole patience after all faults, it is in a crash loop.
+        let mut restarted = ProcessSet::new();
+        while self.is_stuck_lock(&ending) {
+            let mut exited = self.runs.nodes();
+            exited.retain(|who| facts.has_exited(*who) && may_restart(self.runs, *who));
+            exited.retain(|who| !plan.failing().contains(*who));
+            if exited.iter().all(|who| restarted.contains(*who)) {
+                if !self.can_do_without(&plan, &self.absent_nodes(&plan, &facts))? {
+                    ending = Ending::Excused;
+                }
+                break;
+            }
+
+            // The calls after GST are made anew, so only the faults are kept.
+            let mut at = plan.end_time;
+            plan = RunPlan { fault_events: plan.fault_events, ..faulty.clone() };
+            for who in exited {
+                restart(&mut plan, who, at, 1);
+                restarted.insert(who);
+                at += 2;
+            }
+            plan.gst = at;
+            (ending, facts) = self.recover(&mut plan)?;
         }
         Ok((ending, plan))
+    }
+
+    /// Returns true if nobody takes a key again, and the library does not say which nodes it needs.
+    fn is_stuck_lock(&self, ending: &Ending) -> bool {
+        let Ending::Stuck(index) = ending else { return false };
+        self.runs.runner.required[*index].name == Facts::PROGRESS
+            && self.runs.session().holds_keys()
+            && !self.runs.config().names_members(self.runs.instance.group.n)
     }
 
     /// Lets the group finish its old work, and then gives it new calls.
@@ -280,8 +307,11 @@ impl Recovery<'_, '_, '_> {
     }
 
     /// Returns the nodes that cannot be expected to take a key at the end of a stuck run. Beside
-    /// those that are down, they are the former holders that have fallen silent: a candidate of
+    /// those that are down, they are the nodes that have given up and cannot restart. Those have
+    /// stopped on purpose, or are former holders that have fallen silent: a candidate of
     /// Kubernetes, for example, returns to its caller once it has lost its lease.
+    ///
+    /// A node that can restart has no such excuse. If it stays up and silent, no supervisor helps.
     fn absent_nodes(&self, plan: &RunPlan, facts: &Facts) -> ProcessSet {
         let mut active = ProcessSet::new();
         for message in messages(&self.runs.events_of(plan)) {
@@ -293,7 +323,8 @@ impl Recovery<'_, '_, '_> {
         let mut absent = plan.failing();
         for who in self.runs.nodes() {
             let has_held = facts.tenures().iter().any(|tenure| tenure.holder == who);
-            if facts.has_exited(who) || (has_held && !active.contains(who)) {
+            let has_given_up = facts.has_exited(who) || (has_held && !active.contains(who));
+            if has_given_up && !may_restart(self.runs, who) {
                 absent.insert(who);
             }
         }

@@ -14,6 +14,8 @@ wedges       the server never lets a lease expire
 lingers=S    the server lets a lease expire only after S seconds, which is right
 exits        a client that has lost its lease stops on purpose
 quits        such a client stays up, and never asks again
+dies         the same, although a supervisor would restart it if it stopped
+pid-file     a client that has ever led stops in each later boot
 alone        only p1 ever asks
 ticker=MS    each node also has a ticker that does nothing
 """
@@ -37,6 +39,9 @@ class Member(quorate_node.Node):
         self.me, self.timers = me, {}
         self.owner, self.expiry = None, 0
         self.asked, self.until, self.leads, self.failures, self.ticks_left = None, 0, False, 0, 0
+        self.has_led = disk == "led"
+        if self.has_led:
+            self.stop()
         if disk and "forgets" not in FLAGS:
             self.owner, self.expiry = me, time.time() + (LEASE / 2 if "hasty" in FLAGS else LEASE)
         if "ticker" in FLAGS:
@@ -66,7 +71,7 @@ class Member(quorate_node.Node):
     def lose(self):
         if self.leads and "exits" in FLAGS:
             self.stop()
-        if self.leads and "quits" in FLAGS:
+        if self.leads and FLAGS.keys() & {"quits", "dies"}:
             self.asked, self.timers = None, {}
         self.leads = False
 
@@ -86,6 +91,7 @@ class Member(quorate_node.Node):
                 return self.lose()
             self.timers.pop("deadline", None)
             self.leads, self.failures = True, 0
+            self.has_led = "pid-file" in FLAGS
             self.until = (now if "from-answer" in FLAGS else asked) + LEASE
             self.ticks_left = 0.9 * LEASE * 1000 / FLAGS.get("ticker", 1)
 
@@ -100,7 +106,7 @@ class Member(quorate_node.Node):
                 self.holds("job")
         elif self.leads:
             self.holds("job", None if FLAGS.keys() & {"blind", "deadline"} else self.until)
-        return "booted"
+        return "led" if self.has_led else "booted"
 
 
 quorate_node.serve(Member)
