@@ -131,3 +131,17 @@ fn a_key_that_is_given_back_does_not_test_its_lease() {
         assert_answer(&output, 20, "not-tested", "too few runs lasted until a hold was over");
     }
 }
+
+/// An attack restarted each node only once, and the ticker left few runs with random faults.
+#[test]
+#[ignore = "needs python3"]
+fn a_server_restarts_twice_during_one_lease() {
+    assert_two_holders(SAFETY, "election unmarks ticker=1000", "restarts");
+}
+
+/// A holder was attacked within two leases of its first grant, which are six renewals here.
+#[test]
+#[ignore = "needs python3"]
+fn a_holder_is_also_attacked_after_many_renewals() {
+    assert_two_holders(SAFETY, "election favours=80", "still holds it");
+}

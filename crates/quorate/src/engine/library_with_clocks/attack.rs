@@ -6,8 +6,12 @@
 //! - The grant arrives at the last moment before a timeout of the holder. That is the longest delay
 //!   which the holder accepts, and so the worst for a lease that it counts from the arrival.
 //! - The holder is cut off, so that it never hears that its key has gone to another node.
-//! - The nodes that have granted the key restart, and may have forgotten that.
+//! - The nodes that have granted the key restart, and may have forgotten that. Some restart
+//!   again while they are still recovering.
 //! - The holder crashes, and may come back with what its disk says.
+//!
+//! Most attacks come early in a tenure. The others are on *old* tenures, since a library may treat
+//! a holder differently after many renewals.
 
 use quorate_adapter::Tenure;
 use quorate_kernel::any::AnyProtocol;
@@ -23,7 +27,14 @@ use super::runs::{End, Message, Ran, Runs, WAIT_MAX, messages};
 const ATTACKS_PER_RUN: usize = 4;
 
 /// An attack is mostly on one of so many first messages of a tenure, since a later one costs more.
-const EARLY_MESSAGES: usize = 6;
+/// An attack on an old tenure is on one of so many last messages.
+const AIMED_MESSAGES: usize = 6;
+
+/// The spans for which a tenure lasts before it is attacked as an old one. They take turns.
+const OLD_AGES: [u64; 5] = [4, 8, 16, 32, 64];
+
+/// The work on young tenures, divided by this, may go into old ones.
+const OLD_WORK_DIVISOR: u64 = 3;
 
 /// The bounds on delays within which a node has handled a message, also if that waits for a task.
 const SETTLING_DELAYS: u64 = 5;
@@ -41,6 +52,11 @@ pub(super) struct Attacker {
     has_waited_in_vain: bool,
     /// The work of the waits beyond the patience that have shown nothing.
     vain_work: u64,
+    /// The work of the attacks on young tenures, and on old ones.
+    young_work: u64,
+    old_work: u64,
+    /// The number of calm runs so far that were made for an old tenure.
+    old_targets: usize,
 }
 
 /// A calm run in which a node holds a key.
@@ -49,6 +65,8 @@ pub(super) struct Target {
     tenure: Tenure,
     /// The messages that the holder has received, in the order of their arrival.
     received: Vec<(Message, u64)>,
+    /// Whether the attacks are on the last of those messages, and not on the first.
+    is_old: bool,
 }
 
 /// A run with the faults of one attack.
@@ -63,6 +81,8 @@ pub(super) struct Attack {
     is_cut_off: bool,
     /// Whether the holder has crashed.
     has_crashed: bool,
+    /// The nodes that have granted the key and restarted.
+    restarted: ProcessSet,
 }
 
 impl Attacker {
@@ -70,28 +90,41 @@ impl Attacker {
     /// disturbances in their place, which are longer than the usual ones.
     pub(super) fn attack(&mut self, runs: &mut Runs<'_>, dice: &mut Dice<'_>) -> Result<(), End> {
         let calm = calm_plan(runs, dice);
-        let Some(target) = self.find_target(runs, calm, dice)? else {
+        let work_before = runs.work();
+
+        // A library with a fast ticker can afford only a few attacks, and young tenures come first.
+        let is_old = self.old_work + runs.work_max / 100 < self.young_work / OLD_WORK_DIVISOR;
+        let age = is_old.then(|| OLD_AGES[self.old_targets % OLD_AGES.len()]);
+        self.old_targets += usize::from(is_old);
+        let Some(target) = self.find_target(runs, calm, age, dice)? else {
             dice.stretch();
             return explore(runs, dice);
         };
 
         for _ in 0..ATTACKS_PER_RUN {
             dice.span = dice.span.max(self.lease);
-            let attack = target.draw_attack(runs, dice);
+            let mut attack = target.draw_attack(runs, dice);
+            if !attack.restarted.is_empty() && dice.random.chance(6) {
+                attack.restart_again(runs, dice);
+            }
             self.follow(runs, attack, dice)?;
             if runs.is_spent() {
                 break;
             }
         }
+
+        let work = if is_old { &mut self.old_work } else { &mut self.young_work };
+        *work += runs.work() - work_before;
         Ok(())
     }
 
-    /// Lets a calm run go on until a node holds a key, and then for one more span, in which the
-    /// node may renew it.
+    /// Lets a calm run go on until a node holds a key, and then for about a span, in which the node
+    /// may renew it. For an old tenure, `age` is the number of those spans.
     pub(super) fn find_target(
         &mut self,
         runs: &mut Runs<'_>,
         mut plan: RunPlan,
+        age: Option<u64>,
         dice: &mut Dice<'_>,
     ) -> Result<Option<Target>, End> {
         let session = runs.session();
@@ -108,8 +141,12 @@ impl Attacker {
         if let Some(expiry) = first.expiry.filter(|expiry| *expiry < WAIT_MAX) {
             dice.span = expiry - first.from;
         }
-        let end = first.from + dice.span.max(self.lease) * dice.random.pick(&[1, 1, 1, 4]) / 2;
-        let ran = runs.run_until(&mut plan, end)?;
+        let span = dice.span.max(self.lease);
+        let length = match age {
+            Some(spans) => (span * spans).min(WAIT_MAX),
+            None => span * dice.random.pick(&[1, 1, 1, 4]) / 2,
+        };
+        let ran = runs.run_until(&mut plan, first.from + length)?;
         runs.count(&plan, &ran);
         // A run that is cut off may end before the hold.
         if ran.facts.tenures().is_empty() {
@@ -127,7 +164,7 @@ impl Attacker {
             }
         }
         received.sort_by_key(|(_, at)| *at);
-        Ok(Some(Target { plan, tenure, received }))
+        Ok(Some(Target { plan, tenure, received, is_old: age.is_some() }))
     }
 
     /// Follows an attack until its hold is over, and lets rivals ask for the key meanwhile.
@@ -238,9 +275,15 @@ impl Target {
             }
         }
 
-        let begins_at = silent_from;
-        let mut attack =
-            Attack { plan, holder, begins_at, ends_at: deaf_from, is_cut_off, has_crashed: false };
+        let mut attack = Attack {
+            plan,
+            holder,
+            begins_at: silent_from,
+            ends_at: deaf_from,
+            is_cut_off,
+            has_crashed: false,
+            restarted: ProcessSet::new(),
+        };
         let is_harmless = !is_late && !is_cut_off;
         if dice.random.chance(if is_harmless { 6 } else { 2 }) {
             attack.restart_grantors(runs, self.grantors(granted_at), dice);
@@ -258,8 +301,10 @@ impl Target {
     fn draw_grants(&self, delay_ticks: u64, dice: &mut Dice<'_>) -> Vec<(Message, u64)> {
         let before = self.received.partition_point(|(_, at)| *at <= self.tenure.from);
         let mut candidates = &self.received[before.saturating_sub(1)..];
-        if dice.random.chance(7) {
-            candidates = &candidates[..candidates.len().min(EARLY_MESSAGES)];
+        if self.is_old {
+            candidates = &candidates[candidates.len().saturating_sub(AIMED_MESSAGES)..];
+        } else if dice.random.chance(7) {
+            candidates = &candidates[..candidates.len().min(AIMED_MESSAGES)];
         }
         if candidates.is_empty() {
             return Vec::new();
@@ -338,7 +383,21 @@ impl Attack {
                 restart(&mut self.plan, who, at, outage);
                 at += outage + 1;
                 self.ends_at = at;
+                self.restarted.insert(who);
             }
+        }
+    }
+
+    /// Restarts the same nodes once or twice more. What a node stores in its boot, such as a
+    /// cleared mark of an old lease, matters only in the boot after that.
+    fn restart_again(&mut self, runs: &Runs<'_>, dice: &mut Dice<'_>) {
+        // The holder may be down by now, and only one node ever is.
+        if self.has_crashed {
+            return;
+        }
+
+        for _ in 0..dice.random.pick(&[1, 1, 2]) {
+            self.restart_grantors(runs, self.restarted.clone(), dice);
         }
     }
 

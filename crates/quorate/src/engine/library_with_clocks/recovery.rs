@@ -82,7 +82,7 @@ fn draw_faults(
 
     let mut victim = dice.random.pick(&runs.nodes());
     let mut end = dice.below(plan.end_time);
-    if is_aimed && let Some(target) = attacker.find_target(runs, plan.clone(), dice)? {
+    if is_aimed && let Some(target) = attacker.find_target(runs, plan.clone(), None, dice)? {
         let attack = target.draw_attack(runs, dice);
         let aftermath = if dice.random.chance(4) { 0 } else { dice.below(2 * dice.span) };
         (plan, end) = (attack.plan, attack.ends_at + aftermath);

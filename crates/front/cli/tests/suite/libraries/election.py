@@ -10,6 +10,8 @@ blind=N      a client holds until N requests in a row have had no answer
 ticks        a client counts from the answer, in ticks of its ticker, and names no end of its hold
 forgets      the server forgets the lease in a crash
 hasty        after a crash, the server waits only for half a lease
+unmarks      the server clears the mark of a lease on its disk in its boot, before it has waited
+favours=N    the server keeps only half a lease for a client that has renewed N times in a row
 wedges       the server never lets a lease expire
 lingers=S    the server lets a lease expire only after S seconds, which is right
 exits        a client that has lost its lease stops on purpose
@@ -39,6 +41,7 @@ class Member(quorate_node.Node):
         self.me, self.timers = me, {}
         self.owner, self.expiry = None, 0
         self.asked, self.until, self.leads, self.failures, self.ticks_left = None, 0, False, 0, 0
+        self.is_marked, self.renewals = "unmarks" not in FLAGS, 0
         self.has_led = disk == "led"
         if self.has_led:
             self.stop()
@@ -82,7 +85,11 @@ class Member(quorate_node.Node):
             has_expired = now >= self.expiry and (self.owner == self.me or "wedges" not in FLAGS)
             is_granted = self.owner in (None, sender) or has_expired
             if is_granted:
+                self.renewals = self.renewals + 1 if self.owner == sender else 0
                 self.owner, self.expiry = sender, now + FLAGS.get("lingers", LEASE)
+                self.is_marked = True
+                if "favours" in FLAGS and self.renewals >= FLAGS["favours"]:
+                    self.expiry = now + LEASE / 2
             self.send(sender, ("grant" if is_granted else "refusal", asked))
         elif asked == self.asked:
             del self.timers["timeout"]
@@ -106,6 +113,8 @@ class Member(quorate_node.Node):
                 self.holds("job")
         elif self.leads:
             self.holds("job", None if FLAGS.keys() & {"blind", "deadline"} else self.until)
+        if not self.is_marked:
+            return None
         return "led" if self.has_led else "booted"
 
 
