@@ -186,11 +186,11 @@ class Election(q.Protocol, n=2):
     def on_message(self, sender, message):
         pass
 """
-    assert "proved" in q.check(imported(save(source)).Election).requirements.values()
+    assert "\n  proved " in str(q.check(imported(save(source)).Election))
 
     for load in LOSSES:
         verdict = q.check(load(source, save))
-        assert verdict.violated and "proved" not in verdict.requirements.values()
+        assert verdict.violated and "\n  proved " not in str(verdict)
 
 
 def test_random_runs_need_no_source(save):
