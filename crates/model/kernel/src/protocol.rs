@@ -364,9 +364,8 @@ pub enum Fairness {
     Weak,
     /// The action is taken if it is enabled again and again, even if it never stays enabled.
     Strong,
-    /// A task of an interpreter goes on. That is weakly fair, but unlike an action, the task has
+    /// A task that is under way goes on. That is weakly fair, but unlike an action, the task has
     /// taken its step even if its choices lead it back to the same state.
-    #[doc(hidden)]
     OfTask,
 }
 
