@@ -113,6 +113,27 @@ pub(crate) struct SimulatedProcess<P: Protocol> {
     pub(crate) strong_actions: BTreeMap<P::Timer, (u64, Option<u64>)>,
 }
 
+impl<P: Protocol> SimulatedProcess<P> {
+    fn unbooted(host: ProcessHost<P>, clock: Option<Clock>) -> Self {
+        Self {
+            host,
+            timers: Vec::new(),
+            lost_to: ProcessSet::new(),
+            incarnation: 0,
+            paused_until: 0,
+            drift_ppm: 0,
+            clock,
+            choices_made: 0,
+            timers_set_count: 0,
+            pending_crash: None,
+            waiting: VecDeque::new(),
+            has_booted: false,
+            first_boot_end: None,
+            strong_actions: BTreeMap::new(),
+        }
+    }
+}
+
 /// The state of a simulated run in progress: processes, event queue, network and monitors.
 pub(crate) struct Simulation<'a, P: Protocol> {
     pub(crate) setup: RunSetup<'a, P>,
@@ -194,21 +215,9 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         let recorder = recorder.map(|recorder| recorder.with_twins(&plan.twins).with_clocks(plan));
         let keeps = recorder.is_some() || fingerprint || plan.needs_records();
         let size = setup.group.size() + plan.twins.len();
-        let node = |index| SimulatedProcess {
-            host: ProcessHost::new(setup.config, keeps),
-            timers: Vec::new(),
-            lost_to: ProcessSet::new(),
-            incarnation: 0,
-            paused_until: 0,
-            drift_ppm: 0,
-            clock: plan.clock_of(Process(index as u16)),
-            choices_made: 0,
-            timers_set_count: 0,
-            pending_crash: None,
-            waiting: VecDeque::new(),
-            has_booted: false,
-            first_boot_end: None,
-            strong_actions: BTreeMap::new(),
+        let node = |index| {
+            let host = ProcessHost::new(setup.config, keeps);
+            SimulatedProcess::unbooted(host, plan.clock_of(Process(index as u16)))
         };
         let mut queue = CalendarQueue::new(plan.model.delay_ticks);
         for (at, fault_event) in plan.fault_events.iter().enumerate() {
