@@ -447,7 +447,7 @@ class Declaration:
         delay = vars(owner)["delay"]
         is_timely = {self.timing, getattr(owner, "timing", self.timing)} != {"asynchronous"}
         _, is_assigned = own_uses(author, "delay")
-        kinds = int | float | str | tuple | list | timedelta | Fraction | Parameter
+        kinds = (int, float, str, tuple, list, timedelta, Fraction, Parameter)
         if is_assigned or not isinstance(delay, kinds):
             return
         if not is_timely:
