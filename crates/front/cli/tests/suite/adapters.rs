@@ -25,7 +25,20 @@ fn assert_begins(output: &ProgramOutput, code: i32, start: &str) {
 fn a_clean_verdict_is_short_and_names_the_assumptions_on_the_adapter() {
     let clean = ask("check --guided 1", "members");
     assert_begins(&clean, 0, "no-violation");
-    assert!(clean.out.lines().count() <= 6 && clean.out.contains("the adapter"), "{clean:#?}");
+
+    // It has more than six lines, because each of them can change the reader's decision.
+    let starts = [
+        "model",
+        "tested",
+        "not tested",
+        "Assumed: the adapter",
+        "nothing",
+        "Never seen",
+        "Add -v",
+    ];
+    let lines = Vec::from_iter(clean.out.lines().skip(1).map(str::trim_start));
+    assert_eq!(lines.len(), starts.len(), "{clean:#?}");
+    assert!(lines.iter().zip(starts).all(|(line, start)| line.starts_with(start)), "{clean:#?}");
 }
 
 #[track_caller]
