@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import ast
 import types
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from ._source import Sources
 from ._syntax import last_name
@@ -51,19 +51,40 @@ def is_failed_call(error: BaseException) -> bool:
 
 
 def handles_failed_calls(functions: Iterable[types.FunctionType], sources: Sources) -> bool:
-    """Returns true if the files of some functions have a handler for a call that fails."""
-    for file in sorted({function.__code__.co_filename for function in functions}):
+    """Returns true if some functions, or the code around them, can catch a call that fails."""
+    first_lines: dict[str, set[int]] = {}
+    for function in functions:
+        code = function.__code__
+        first_lines.setdefault(code.co_filename, set()).add(code.co_firstlineno)
+
+    for file, lines in sorted(first_lines.items()):
         # A file without source gets no proof, so it needs no test of an assumption.
         source = sources.of_file(file)
-        if source and _has_handler(source.tree):
+        if source and _has_handler(list(_used_nodes(source.tree, lines))):
             return True
     return False
 
 
-def _has_handler(tree: ast.AST) -> bool:
+def _used_nodes(tree: ast.AST, first_lines: set[int]) -> Iterator[ast.AST]:
+    """Yields all nodes but those of functions that neither are used nor enclose one that is."""
+    pending = [tree]
+    while pending:
+        node = pending.pop()
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef):
+            first = min([node.lineno, *(decorator.lineno for decorator in node.decorator_list)])
+            if first in first_lines:
+                yield from ast.walk(node)
+                continue
+            if first_lines.isdisjoint(range(first, (node.end_lineno or first) + 1)):
+                continue
+        yield node
+        pending.extend(ast.iter_child_nodes(node))
+
+
+def _has_handler(nodes: list[ast.AST]) -> bool:
     # A class of exceptions catches nothing where it is only raised, extended or named as a type.
     harmless: list[ast.AST | None] = []
-    for node in ast.walk(tree):
+    for node in nodes:
         match node:
             case ast.Raise(ast.Call(raised) | raised):
                 harmless.append(raised)
@@ -73,7 +94,7 @@ def _has_handler(tree: ast.AST) -> bool:
                 harmless += ast.walk(annotation) if annotation else ()
 
     skipped = set(map(id, harmless))
-    return any(_can_catch(node) for node in ast.walk(tree) if id(node) not in skipped)
+    return any(_can_catch(node) for node in nodes if id(node) not in skipped)
 
 
 def _can_catch(node: ast.AST) -> bool:

@@ -220,7 +220,8 @@ def test_a_handler_is_recognised_however_it_is_written(name, tmp_path):
 
 def test_code_without_a_handler_is_not_tried_with_failing_calls(tmp_path):
     file = tmp_path / "shop.py"
-    file.write_text(SHOP + "async def pay(bank): await bank.charge()")
+    unused = "def main():\n    with contextlib.suppress(OSError): print()\n"
+    file.write_text(SHOP + unused + "async def pay(bank): await bank.charge()")
     verdict = q.check(load(str(file), "Shop"))
     assert verdict.proved and "no call fails" not in verdict.assumes
 

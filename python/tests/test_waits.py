@@ -299,6 +299,8 @@ def test_only_an_exception_of_ones_own_class_reaches_the_caller():
 
     class Writer(q.Protocol, n=1, f=0):
         disk, how, size = q.role(Disk), q.parameter("full", "bug"), 0
+        # A `ConnectionError` has no size.
+        assumes = ["no-failed-calls"]
 
         async def on_input(self):
             try:
