@@ -110,6 +110,6 @@ def _can_catch(node: ast.AST) -> bool:
         case ast.Call(keywords=keywords) if last_name(node) in _RETRIES:
             return all(keyword.arg != "retry" for keyword in keywords)
         case ast.AsyncFunctionDef(decorator_list=decorators):
-            plain = [it for it in decorators if not isinstance(it, ast.Call)]
+            plain = [decorator for decorator in decorators if not isinstance(decorator, ast.Call)]
             return any(last_name(decorator) in _RETRIES for decorator in plain)
     return False

@@ -45,7 +45,9 @@ def _iterated_sets(holder: object) -> Iterator[Any]:
     for referent in gc.get_referents(holder):
         if type(referent) is _SET_ITERATOR:
             # An iterator that is exhausted has let go of its set.
-            yield from (it for it in gc.get_referents(referent) if isinstance(it, set | frozenset))
+            for iterated in gc.get_referents(referent):
+                if isinstance(iterated, set | frozenset):
+                    yield iterated
         elif type(referent) in _WRAPPERS and type(holder) is not type(referent):
             yield from _iterated_sets(referent)
         elif type(referent) is tuple and type(holder) in (zip, map):

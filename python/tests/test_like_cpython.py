@@ -433,7 +433,7 @@ def test_a_loop_that_waits_is_refused_if_real_processes_differ_in_its_order(orde
 
         @staticmethod
         def invariant_one_wins(processes):
-            assert not all(it.has_failed for it in processes)
+            assert not all(process.has_failed for process in processes)
 
     if is_refused:
         with pytest.raises(q.ProtocolError, match="loop over a set"):

@@ -20,7 +20,7 @@ class Adder(q.Protocol, n=2):
 
     @staticmethod
     def invariant_no_lost_update(processes, store):
-        assert sum(it.has_added for it in processes) <= store.data.get("count", 0)
+        assert sum(process.has_added for process in processes) <= store.data.get("count", 0)
 
 
 def test_a_proof_shows_the_promise_of_its_store():
@@ -79,7 +79,7 @@ class Booker(q.Protocol, n=2):
 
     @staticmethod
     def invariant_one_owner(processes):
-        assert sum(it.has_seat for it in processes) <= 1
+        assert sum(process.has_seat for process in processes) <= 1
 
 
 def test_a_proof_on_sqlite_holds_only_if_each_call_is_serializable():

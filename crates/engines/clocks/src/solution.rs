@@ -82,7 +82,9 @@ impl Constraints {
             |who: usize| if who < FAST_CLOCKS_MAX && fast >> who & 1 == 1 { drift } else { -drift };
 
         let differences = self.differences.iter();
-        let mut all = Vec::from_iter(differences.map(|it| it.with_margin(it.is_strict.into())));
+        let mut all = Vec::from_iter(
+            differences.map(|difference| difference.with_margin(difference.is_strict.into())),
+        );
         all.push(Inequality { terms: vec![(time(0), 1)], at_most: 0 });
         for (who, points) in self.clocks.iter().enumerate() {
             all.extend(self.rates(points, least_ppm(who), drift));
@@ -162,8 +164,9 @@ impl Constraints {
 
     /// Adds the constraints that make a run easier to read, as far as it still has a solution.
     fn beautify(&self, program: &mut Program, drift: i128) {
-        let strict = Vec::from_iter(self.differences.iter().filter(|it| it.is_strict));
-        program.add(&Vec::from_iter(strict.iter().map(|it| it.with_margin(PARTS))));
+        let strict =
+            Vec::from_iter(self.differences.iter().filter(|difference| difference.is_strict));
+        program.add(&Vec::from_iter(strict.iter().map(|difference| difference.with_margin(PARTS))));
 
         // Only the jumps, the pauses and the drift that the violation needs are left.
         for pair in self.clocks.iter().flat_map(|points| points.windows(2)) {
@@ -192,7 +195,9 @@ impl Constraints {
         }
 
         for margin in MARGINS.map(|ticks| i128::from(ticks) * PARTS) {
-            if program.add(&Vec::from_iter(strict.iter().map(|it| it.with_margin(margin)))) {
+            if program.add(&Vec::from_iter(
+                strict.iter().map(|difference| difference.with_margin(margin)),
+            )) {
                 break;
             }
         }

@@ -338,8 +338,9 @@ impl Grid<'_> {
     fn since_now(&self, world: &World) -> World {
         let now = self.rounded(world.clocks[0]);
         let mut world = world.clone();
-        let instants = (world.pending.iter_mut())
-            .flat_map(|it| [&mut it.received, &mut it.deadline, &mut it.reading, &mut it.stored]);
+        let instants = (world.pending.iter_mut()).flat_map(|step| {
+            [&mut step.received, &mut step.deadline, &mut step.reading, &mut step.stored]
+        });
         for instant in instants.chain(&mut world.stored).flatten().chain(&mut world.clocks) {
             *instant -= now;
         }

@@ -93,7 +93,7 @@ fn a_client_waits_for_ever_only_if_the_tickets_run_out() {
 fn an_invariant_sees_the_group_of_the_handlers_and_can_list_the_clients_too() {
     let subject = protocol::<Tickets<2>>().invariant("no-majority-waits", |state| {
         assert_eq!((state.group().n, state.everybody().count()), (1, 3));
-        2 * state.processes().filter(|it| it.waits).count() <= state.group().size()
+        2 * state.processes().filter(|process| process.waits).count() <= state.group().size()
     });
 
     let verdict = subject.check(&Question::new(1, 0)).expect("the question is valid");
