@@ -66,8 +66,10 @@ CELLS = {
 
 @pytest.fixture(scope="module")
 def answers(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("ipython")
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("IPYTHONDIR", str(tmp_path_factory.mktemp("ipython")))
+        patch.setenv("IPYTHONDIR", str(folder))
+        patch.chdir(folder)
         command = [sys.executable, "-c", SHELL]
         printed = subprocess.check_output(command, input=json.dumps(CELLS), text=True)
     return json.loads(printed.splitlines()[-1])

@@ -210,7 +210,8 @@ def test_a_handler_that_waits_is_replayed_without_its_source(save):
 
 
 @pytest.mark.parametrize("way", ["-", "-c"])
-def test_a_program_that_is_typed_is_not_proved(way):
+def test_a_program_that_is_typed_is_not_proved(way, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
     program = GENERATOR + "print(q.check(Election))"
     done = python("-", stdin=program) if way == "-" else python("-c", program)
     assert done.stdout == "" and "Put that code into a .py file" in done.stderr
