@@ -511,9 +511,11 @@ pub enum Survival {
 /// How much a note matters to the reader of a clean verdict.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Weight {
-    /// The note could change the reader's decision. If the verdict has no room for it, the last
-    /// line mentions it with this phrase.
-    Caveat(&'static str),
+    /// The note could change the reader's decision, so it is always shown.
+    Caveat,
+    /// The note names requirements that nobody has promised or asked for. If the verdict has no
+    /// room for it, the last line mentions it.
+    Unasked,
     /// The note is useful, and is shown if there is room.
     Remark,
     /// The note is shown only on request.
@@ -590,46 +592,50 @@ impl Note {
 
     /// Returns how much the note matters beside a clean verdict.
     pub fn weight(&self) -> Weight {
-        Weight::Caveat(match self {
-            Self::Unexercised(_) | Self::NoViews => "features not exercised",
-            Self::RunLength(_) => "runs of limited length",
-            Self::LivenessLeftOut | Self::LockMayWedge => "liveness not checked",
-            Self::LibraryTwins { .. } | Self::Twins | Self::UndeclaredLies { .. } => {
-                "only some lies tried"
-            }
-            Self::ThresholdOverBug(_) => "a threshold that may replace the bug",
-            Self::RestartedTimers => "an assumption on timers",
-            Self::Audited { has_states: true, .. } => "assumptions on the adapter",
-            Self::SavesBeforeSending => "the assumption that a node saves before it sends",
-            Self::Panics { .. } => "panics",
-            Self::OutsideBound { .. } | Self::WorseFaults { .. } | Self::WorseLinks => {
-                "a model that the protocol is not designed for"
-            }
-            Self::NothingFails | Self::AbsentFaults(_) => "no faults tried",
-            Self::KnownLimit { .. } => "a known limit",
-            Self::LeftOut(_) | Self::BeyondBallots(..) => "requirements not checked",
-            Self::LateMessages(_) => "late messages",
-            Self::BlockedTimers => "timers that never fired",
-            Self::Timestamps => "durations not modelled",
-            Self::Missed(_) => "a violation in a random run",
-            Self::NeverMatched(..) | Self::Ambiguous(..) | Self::SameStep(_) => {
-                "a doubtful condition"
-            }
-            Self::Unreached { .. } => "a state never reached",
-            Self::Unserved(..) => "a request that can wait for ever",
-            Self::NoFinalStates(_) => "deadlocks not ruled out",
-            Self::VariationProvedOnlyIf(..) => "another setting that can fail",
-            Self::RunsMade { .. } | Self::SeedsMissing { .. } | Self::SameSeeds(..) => {
-                "missing runs"
-            }
-            Self::Unsettled(_) => "runs cut off",
-            Self::FalseLemma(_) => "an unconfirmed lemma",
-            Self::OtherSizeMayBreak(..) => "other sizes that may fail",
-            Self::OnlyQuorums => "only the quorums proved",
-            Self::NoProofOfSizes { .. } => "why termination is not proved",
-            Self::SaveFailed(..) | Self::NoCertificate(_) | Self::NoCertificateOfTermination => {
-                "a file not written"
-            }
+        match self {
+            Self::Unexercised(_)
+            | Self::NoViews
+            | Self::RunLength(_)
+            | Self::LivenessLeftOut
+            | Self::LockMayWedge
+            | Self::LibraryTwins { .. }
+            | Self::Twins
+            | Self::UndeclaredLies { .. }
+            | Self::ThresholdOverBug(_)
+            | Self::RestartedTimers
+            | Self::Audited { has_states: true, .. }
+            | Self::SavesBeforeSending
+            | Self::Panics { .. }
+            | Self::OutsideBound { .. }
+            | Self::WorseFaults { .. }
+            | Self::WorseLinks
+            | Self::NothingFails
+            | Self::AbsentFaults(_)
+            | Self::KnownLimit { .. }
+            | Self::LateMessages(_)
+            | Self::BlockedTimers
+            | Self::Timestamps
+            | Self::Missed(_)
+            | Self::NeverMatched(..)
+            | Self::Ambiguous(..)
+            | Self::SameStep(_)
+            | Self::Unreached { .. }
+            | Self::Unserved(..)
+            | Self::NoFinalStates(_)
+            | Self::VariationProvedOnlyIf(..)
+            | Self::RunsMade { .. }
+            | Self::SeedsMissing { .. }
+            | Self::SameSeeds(..)
+            | Self::Unsettled(_)
+            | Self::FalseLemma(_)
+            | Self::OtherSizeMayBreak(..)
+            | Self::OnlyQuorums
+            | Self::NoProofOfSizes { .. }
+            | Self::SaveFailed(..)
+            | Self::NoCertificate(_)
+            | Self::NoCertificateOfTermination => Weight::Caveat,
+
+            Self::LeftOut(_) | Self::BeyondBallots(..) => Weight::Unasked,
 
             Self::Coverage(_)
             | Self::Recovered { .. }
@@ -637,10 +643,10 @@ impl Note {
             | Self::AlsoSearched(_)
             | Self::Slowest { .. }
             | Self::IdleCode(_)
-            | Self::DecidedByRound(_) => return Weight::Background,
-            _ if self.is_detail() => return Weight::Background,
-            _ => return Weight::Remark,
-        })
+            | Self::DecidedByRound(_) => Weight::Background,
+            _ if self.is_detail() => Weight::Background,
+            _ => Weight::Remark,
+        }
     }
 
     /// Returns true if the note tells how the engines worked, and not what the answer means.

@@ -248,11 +248,10 @@ impl ShortVerdict<'_> {
             let statement = wrapped(NOTE_INDENT, NOTE_INDENT, &note.to_string());
             let whole = with_advice(&statement, note.advice());
             match note.weight() {
-                Weight::Caveat(mention) => {
-                    // What was proved matters more than what nobody has promised or asked for.
-                    let is_unasked = matches!(note, Note::LeftOut(_) | Note::BeyondBallots(..));
-                    let rank = if is_unasked { Rank::Unasked } else { Rank::Caveat };
-                    rows.push(Row::new(rank, whole, statement).mentioned_as(mention));
+                Weight::Caveat => rows.push(Row::new(Rank::Caveat, whole, statement)),
+                Weight::Unasked => {
+                    let row = Row::new(Rank::Unasked, whole, statement);
+                    rows.push(row.mentioned_as("requirements not checked"));
                 }
                 Weight::Remark => rows.push(Row::fixed(Rank::Extra, whole)),
                 Weight::Background => {}
