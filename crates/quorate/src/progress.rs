@@ -10,9 +10,9 @@
 
 use std::cell::RefCell;
 use std::ops::ControlFlow;
-use std::sync::OnceLock;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use quorate_checker::SearchProgress;
@@ -58,7 +58,7 @@ pub enum Progress {
 /// `Break`, the question ends with the verdict so far.
 pub type ProgressHandler = fn(Progress) -> ControlFlow<()>;
 
-static HANDLER: OnceLock<ProgressHandler> = OnceLock::new();
+static HANDLERS: Mutex<Vec<ProgressHandler>> = Mutex::new(Vec::new());
 
 thread_local! {
     /// The subject of the current search in WebAssembly. That has no second thread, so the search
@@ -66,14 +66,20 @@ thread_local! {
     static WASM_SUBJECT: RefCell<String> = const { RefCell::new(String::new()) };
 }
 
-/// Sends the progress of all questions of this process to `handler`. Only the first call counts.
+/// Sends the progress of all questions of this process to `handler`, if it does not get that yet.
+///
+/// Earlier handlers stay. They are called after it, and only if it returns `Continue`.
 pub fn set_progress_handler(handler: ProgressHandler) {
-    HANDLER.get_or_init(|| handler);
+    let mut handlers = HANDLERS.lock().unwrap_or_else(PoisonError::into_inner);
+    if !handlers.iter().any(|known| std::ptr::fn_addr_eq(*known, handler)) {
+        handlers.insert(0, handler);
+    }
 }
 
-/// Calls the handler. Returns true if the work is to stop.
-pub(crate) fn report(progress: Progress) -> bool {
-    HANDLER.get().is_some_and(|handler| handler(progress).is_break())
+/// Calls the handlers. Returns true if the work is to stop.
+pub(crate) fn report(progress: &Progress) -> bool {
+    let handlers = HANDLERS.lock().unwrap_or_else(PoisonError::into_inner).clone();
+    handlers.iter().any(|handler| handler(progress.clone()).is_break())
 }
 
 /// Does `work`, while another thread calls `poll` at each tick with the number of that tick.
@@ -120,7 +126,7 @@ fn describe(experiment: &Experiment) -> String {
 fn report_search(subject: &str, progress: &SearchProgress) {
     let [states, depth, frontier] = [&progress.states, &progress.depth, &progress.frontier]
         .map(|counter| counter.load(Relaxed));
-    if report(Progress::Search { subject: subject.into(), states, depth, frontier }) {
+    if report(&Progress::Search { subject: subject.into(), states, depth, frontier }) {
         progress.halt.store(true, Relaxed);
     }
 }
@@ -161,7 +167,7 @@ pub(crate) fn simulating<T>(progress: &SweepProgress, total: u64, work: impl FnO
     let poll = |tick: u64| {
         let done = progress.runs.load(Relaxed);
         if tick.is_multiple_of(TICKS_PER_REPORT)
-            && report(Progress::Simulation { done, all: total })
+            && report(&Progress::Simulation { done, all: total })
         {
             progress.stop.store(true, Relaxed);
         }

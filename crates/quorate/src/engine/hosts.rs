@@ -36,7 +36,7 @@ pub(super) fn connect(
     let count = addresses.len();
     let question_hash =
         blake3::hash(format!("{} {count} {question}", env!("CARGO_PKG_VERSION")).as_bytes());
-    report(Progress::Waiting { host: index + 1, hosts: count });
+    report(&Progress::Waiting { host: index + 1, hosts: count });
     let connection =
         ClusterConnection::connect(&addresses, (index, listener), question_hash.as_bytes());
     let connection = connection.map_err(|error| match error {

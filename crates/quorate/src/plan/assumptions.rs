@@ -77,7 +77,7 @@ pub(super) fn test(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> 
 
     let mut needless = Vec::new();
     for &rule in verdict.extent.rules.iter().filter(|rule| undeclared.contains(rule)) {
-        if report(Progress::Doubt(rule)) {
+        if report(&Progress::Doubt(rule)) {
             scheduler.stop(Stop::HALT);
         }
         match test_rules(scheduler, &[rule], &proofs, work_for(rule))? {

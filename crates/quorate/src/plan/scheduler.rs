@@ -260,7 +260,7 @@ impl Scheduler {
         let Some(interim) = &mut self.interim else { return true };
         interim.line.clone_from(&line);
 
-        let must_stop = report(Progress::Verdict(line));
+        let must_stop = report(&Progress::Verdict(line));
         if must_stop {
             self.stop(Stop::HALT);
         }

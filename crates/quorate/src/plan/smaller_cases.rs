@@ -64,7 +64,7 @@ fn cases(asked: &Experiment) -> Vec<Experiment> {
 /// Searches the smaller cases briefly, until one is too large. Each proof is reported at once, and
 /// the last one becomes a note.
 pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    report(Progress::SmallerCases { are_over: false });
+    report(&Progress::SmallerCases { are_over: false });
 
     let mut largest_proved = None;
     for case in cases(asked) {
@@ -91,6 +91,6 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     if let Some(note) = largest_proved {
         scheduler.accept(Evidence::of_note(asked, note));
     }
-    report(Progress::SmallerCases { are_over: true });
+    report(&Progress::SmallerCases { are_over: true });
     Ok(())
 }
