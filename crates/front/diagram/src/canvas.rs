@@ -82,6 +82,11 @@ impl StyledLine {
         self.put(column.saturating_sub(text.chars().count() / 2), text, ink);
     }
 
+    /// Returns true if the line has only spaces to the left of `column`.
+    pub(crate) fn is_blank_before(&self, column: usize) -> bool {
+        self.cells.iter().take(column).all(|cell| cell.0 == ' ')
+    }
+
     /// Appends the line to `out`, truncated to `width` columns.
     fn write(&self, width: usize, colour: bool, out: &mut String) {
         let used = self.cells.iter().rposition(|cell| cell.0 != ' ').map_or(0, |last| last + 1);

@@ -195,7 +195,13 @@ impl<'a, 'b> TextDiagram<'a, 'b> {
         let input = |process| inputs.get(&process).copied().unwrap_or("");
         self.name_row("", TextStyle::Strong, |process| scene.name(process));
         if let (Some(columns), Some(names)) = (self.time_columns, self.lines.last_mut()) {
-            names.put(0, &columns.titles(), TextStyle::Faint);
+            // A long name reaches into the columns of times, whose titles then get a row above it.
+            if names.is_blank_before(columns.width() + 1) {
+                names.put(0, &columns.titles(), TextStyle::Faint);
+            } else {
+                let titles = StyledLine::from_text(&columns.titles(), TextStyle::Faint);
+                self.lines.insert(self.lines.len() - 1, titles);
+            }
         }
         self.name_row("", TextStyle::Plain, |process| scene.role(process).to_string());
         self.name_row("", TextStyle::Fault, |process| scene.fault(process).to_string());
