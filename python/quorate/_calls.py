@@ -24,8 +24,16 @@ from ._source import with_nested
 #: The attributes by which decorators and descriptors lead to the functions that they call.
 _WRAPPED = ("__wrapped__", "__func__", "fget", "fset", "func", "dispatcher", "registry")
 
+#: The functions and attributes that find a member by a computed name.
+_LOOKUPS = {"getattr", "attrgetter", "methodcaller", "getmembers", "globals", "vars", "__dict__"}
+
 #: The name of a member of the user's classes or objects, or the address of an object.
 _Node = str | int
+
+
+def computes_names(function: types.FunctionType) -> bool:
+    """Returns true if a function may look something up by a name that its code does not show."""
+    return not _LOOKUPS.isdisjoint(names_in(function.__code__))
 
 
 def names_in(code: types.CodeType) -> set[str]:
@@ -66,7 +74,7 @@ class Calls:
         for base in {base for cls in others for base in (*cls.__mro__, *inspect.getmro(type(cls)))}:
             for name, member in vars(base).items():
                 self._members[name].append(member)
-        for name, value in inspection.fields:
+        for name, value in (*inspection.fields, *inspection.module_members):
             self._members[name].append(value)
 
         #: The modules among those members, by name and by address.
@@ -98,6 +106,10 @@ class Calls:
             return function.__code__.co_filename, function.__code__.co_firstlineno
 
         return sorted(found.values(), key=position)
+
+    def members(self) -> list[Any]:
+        """Returns all that a computed name may mean."""
+        return [member for members in self._members.values() for member in members]
 
     def summary(self, bits_of: Callable[[types.FunctionType], int]) -> Callable[[Any], int]:
         """Returns a function that unites `bits_of` over all that its argument seems to call.

@@ -27,7 +27,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from ._always_true import Conditions, Lint
-from ._calls import Calls, names_in
+from ._calls import Calls, computes_names, names_in
 from ._continuations import Programs
 from ._errors import BUGS, NeedsReplay, Place, ProtocolError
 from ._inspection import Inspection, instructions
@@ -301,11 +301,15 @@ class Coverage:
     def refuse_always_true(self, predicates: list[Any], in_handlers: bool) -> None:
         """Refuses a condition of a predicate, or an assertion of a handler, that cannot fail."""
         lint = Lint(self._classes, self._inspection)
-        for function in self._reachable(predicates):
+        of_predicates = self._reachable(predicates)
+        for function in of_predicates:
             Conditions(function, lint).refuse_anywhere()
-        if in_handlers:
-            for function in self._handlers:
-                Conditions(function, lint).refuse_in_assertions()
+
+        others = self._handlers if in_handlers else []
+        if in_handlers and any(map(computes_names, (*of_predicates, *others))):
+            others = [*others, *self._reachable(self._calls.members())]
+        for function in others:
+            Conditions(function, lint).refuse_in_assertions()
 
     def _reachable(self, roots: list[Any]) -> list[types.FunctionType]:
         """Returns the user's functions that `roots` seem to call, and requires their source."""

@@ -248,6 +248,8 @@ class Inspection:
         self.functions: list[types.FunctionType] = []
         #: The name and the value of each attribute of the user's objects that handlers can reach.
         self.fields: list[tuple[str, Any]] = []
+        #: The name and the value of each member of a module that code can get as a whole.
+        self.module_members: list[tuple[str, Any]] = []
         #: The user's functions that are an `async def`.
         self.coroutines: list[Any] = []
         #: The user's functions with a cache, such as `functools.cache`, that replayed code uses.
@@ -283,9 +285,8 @@ class Inspection:
         self._named: list[tuple[str, Any]] = []
         #: The objects by address. They are kept, so that no address is used again.
         self._visited: dict[int, Any] = {}
-        #: The classes whose members have been visited, and the modules that functions import.
+        #: The classes whose members have been visited.
         self._bases: set[type] = set()
-        self._imports: set[str] = set()
         self._is_replayed = False
         for root in compiled:
             self._visit_all(root, Use("", getattr(root, "__name__", "a role"), ("", 0)))
@@ -461,7 +462,9 @@ class Inspection:
             raise ProtocolError(f"{message} Keep a counter in an attribute of self.", use.place)
         elif isinstance(thing, (*_CONTAINERS, tuple, frozenset, types.MappingProxyType)):
             yield from self._visit_container(thing, use)
-        elif not isinstance(thing, types.ModuleType):
+        elif isinstance(thing, types.ModuleType):
+            yield from self._visit_whole_module(thing, use)
+        else:
             yield from self._visit_instance(thing, use)
 
     def _visit_container(self, container: Any, use: Use) -> _Parts:
@@ -668,7 +671,11 @@ class Inspection:
             if thing is not None and not _only_names_allowed_class(thing, listed[index + 1][0]):
                 kind = "outer variable" if is_outer else "global"
                 self._named.append((operand, thing))
-                yield from self._visit_use(thing, Use(name, f"the {kind} {operand}", place), module)
+                use = Use(name, f"the {kind} {operand}", place)
+                is_receiver = listed[index + 1][0].opname.endswith(("_ATTR", "_METHOD"))
+                yield from self._visit_use(thing, use, module, is_receiver)
+                if thing is globals or thing is sys.modules:
+                    yield from self._visit_siblings(function, use)
 
             module = thing if isinstance(thing, types.ModuleType) else None
             if operation == "LOAD_ATTR" and isinstance(loaded, type):
@@ -723,28 +730,45 @@ class Inspection:
         except Exception:
             # The handler gets the same exception, if it comes so far.
             return
-        yield from self._visit_use(module, use, None)
-        if name in self._imports or not self._is_own_module(name):
-            return
-        self._imports.add(name)
+        yield module, use
 
-        # The module goes into a local variable, whose uses are not followed. So all of it counts.
+    def _visit_whole_module(self, module: types.ModuleType, use: Use) -> _Parts:
+        """Visits all of a module that goes into a variable, because its uses are not followed."""
+        name = module.__name__
+        if not self._is_own_module(name):
+            return
+        self._watch_module(module, use)
+
         for key, thing in list(vars(module).items()):
             if not key.startswith("__") and not isinstance(thing, types.ModuleType):
+                self.module_members.append((key, thing))
                 yield thing, use._replace(name=f"{name}.{key}")
 
-    def _visit_use(self, thing: Any, use: Use, within: types.ModuleType | None) -> _Parts:
+    def _visit_siblings(self, function: types.FunctionType, use: Use) -> _Parts:
+        """Visits the functions of a module whose code may look them up, as in `globals()[name]`."""
+        for key, thing in list(function.__globals__.items()):
+            if isinstance(thing, types.FunctionType):
+                self.module_members.append((key, thing))
+                yield thing, use._replace(name=f"the global {key}")
+
+    def _watch_module(self, module: types.ModuleType, use: Use) -> None:
+        if id(vars(module)) not in self._watched and self._is_own_module(module.__name__):
+            self._watch_namespace(module, use)
+
+    def _visit_use(
+        self, thing: Any, use: Use, within: types.ModuleType | None, is_receiver: bool
+    ) -> _Parts:
         """Visits an object that code names, either directly or as an attribute of a module
         `within`.
 
-        A module of the user is watched for changes. What is within a library's module is only
-        compared with the forbidden names.
+        A module of the user is watched for changes. If it only `is_receiver` of an attribute, its
+        other members are left out. What is within a library's module is only compared with the
+        forbidden names.
         """
         self._refuse_forbidden(thing, use)
-        is_module = isinstance(thing, types.ModuleType)
-        if is_module and id(thing) not in self._visited and self._is_own_module(thing.__name__):
-            self._watch_namespace(thing, use)
-        if within is None or self._is_own_module(within.__name__):
+        if isinstance(thing, types.ModuleType) and is_receiver:
+            self._watch_module(thing, use)
+        elif within is None or self._is_own_module(within.__name__):
             yield thing, use
 
 

@@ -340,6 +340,16 @@ ROUTES = {
         "import {h}\nclass Rules: __slots__ = ('c',)\nR = Rules()\nR.c = {h}.small",
         "R.c(processes)",
     ),
+    "module as argument": ("import {h}\ndef go(ps, m): m.small(ps)", "go(processes, {h})"),
+    "computed name": ("import {h}", "getattr({h}, 'sm' + 'all')(processes)"),
+    "computed method": (
+        "import {h}\nclass Rules: c = staticmethod({h}.small)",
+        "getattr(Rules, 'C'.lower())(processes)",
+    ),
+    "own module": (
+        "import sys\nfrom {h} import small",
+        "getattr(sys.modules[__name__], 'small')(processes)",
+    ),
     "set": ("import {h}\nRULES = {{{h}.small}}", "for rule in RULES: rule(processes)"),
     "partial": (
         "import {h}, functools\ngo = functools.partial(lambda ps, f: f(ps), f={h}.small)",
@@ -357,6 +367,14 @@ def test_a_helper_is_read_however_an_invariant_gets_it(route, save):
 
     assert "is a generator, which is always true" in answer_with("")
     assert answer_with("all").startswith("proved")
+
+
+@pytest.mark.parametrize("call", ["go({h})", "getattr({h}, 'fresh')()"])
+def test_the_state_of_a_module_that_is_passed_around_is_seen(call, save):
+    helper = save("seen = []\ndef fresh():\n    seen.append(0)\n    return len(seen) > 99")
+    top = f"import {helper.stem}\ndef go(module): return module.fresh()\n"
+    design = RIGHT.replace("self.me == 0", call.format(h=helper.stem))
+    assert ".seen, which all processes share" in answer(imported(save(top + design)).Election)
 
 
 @pytest.mark.parametrize(
