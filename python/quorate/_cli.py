@@ -61,8 +61,6 @@ def _load(reference: str, name: str, arguments: list[str]) -> Subject:
     is_check = arguments[:1] not in (["run"], ["sweep"], ["replay"])
     with _time_limit(file):
         subject = Subject(load(file, class_name or None), name, is_check=is_check)
-    if "--clocks" in words:
-        subject.note_clocks_option()
 
     # The engines write a certificate before the subject sees their verdict.
     if arguments[:1] == ["prove"] or "--certificate" in words:

@@ -100,8 +100,8 @@ class Declaration:
     `overrides` replaces what the class declares, and the class in its "properties" the predicates.
     """
 
-    #: Whether an option of the question gives bounds on clocks. The engines do not pass them on.
-    has_clocks_option = False
+    #: Whether the question has given clocks to a replayed class that declares none.
+    _is_asked_with_clocks = False
 
     def __init__(
         self,
@@ -496,9 +496,9 @@ class Declaration:
             raise ProtocolError(message, readings[0])
 
         #: The bounds as a text, or `None` if the class has no clocks.
-        self.clocks = str(declared) if is_declared else str(Clocks()) if readings else None
-        #: Whether the class declares a resolution.
-        self.has_coarse_clock = isinstance(declared, Clocks) and bool(declared.resolution)
+        self.clocks = str(declared) if is_declared else None
+        if not is_declared and (readings or self._is_asked_with_clocks):
+            self.clocks = str(Clocks())
 
     def _read_assumptions(self) -> None:
         """Reads the assumptions that a class relies on, and that a check therefore leaves alone."""
@@ -547,8 +547,7 @@ class Declaration:
             ]
             # With clocks the model states these itself, and no proof rests on a reading.
             may_read_clock = self.inspection.uses_clock or "time" in self.inspection.attributes
-            has_clocks = self.clocks is not None or self.has_clocks_option
-            if (may_read_clock or self.inspection.uses_packages) and not has_clocks:
+            if (may_read_clock or self.inspection.uses_packages) and self.clocks is None:
                 self.guarantees += _EXACT_CLOCK
 
         # A check imports each module once, whereas each real process would import it for itself.
@@ -559,11 +558,6 @@ class Declaration:
         files = self.inspection.files_that_may_draw()
         if files:
             self.guarantees.append(f"it uses no id or time from the import of {', '.join(files)}")
-
-    def note_clocks_option(self) -> None:
-        """Notes that an option gives bounds on clocks, which the verdict must not contradict."""
-        self.has_clocks_option = True
-        self.guarantees = [clause for clause in self.guarantees if clause not in _EXACT_CLOCK]
 
     def _check_construction(self, cls: Any) -> None:
         """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""

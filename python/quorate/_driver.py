@@ -78,8 +78,20 @@ class Driver(Handlers):
         settings: dict[str, Any] | None = None,
         model: Sequence[Any] = (),
         replay_bounds: Sequence[int] = (),
+        has_coarse_clock: bool = False,
     ) -> None:
-        super().__init__(subject, n, f, values, last, oracle, settings or {}, model, replay_bounds)
+        super().__init__(
+            subject,
+            n,
+            f,
+            values,
+            last,
+            oracle,
+            settings or {},
+            model,
+            replay_bounds,
+            has_coarse_clock,
+        )
         self.replayer = Replayer(self, self._describe)
         #: The result of `rounds()`. It is 0 without rounds, and in a proof for all sizes.
         self.rounds = self._count_rounds() if subject.in_rounds and not oracle else 0

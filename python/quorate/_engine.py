@@ -221,7 +221,5 @@ def ask(
 
     output = Output(as_commands)
     options = output.take(keywords)
-    if subject and "clocks" in options:
-        subject.note_clocks_option()
     encoded = json.dumps({key: _as_json(key, value) for key, value in options.items()})
     return verdict_of(subject, lambda engine: engine.ask(method, name, encoded, output))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import functools
 import inspect
 import sys
 import types
@@ -12,10 +13,11 @@ from typing import Any, NoReturn, TypeVar
 from . import _virtual
 from ._api import Step
 from ._errors import NeedsReplay, Place, ProtocolError, is_of_python
+from ._expiries import DEPENDS_ON_EXPIRY, EVALUATIONS_MAX, TOO_MANY_EXPIRIES, Expiries, LaterClock
 from ._live import Live
 from ._module_state import Changes, ModuleState
-from ._places import running_place
-from ._redis_view import DEPENDS_ON_EXPIRY, EVALUATIONS_MAX, TOO_MANY_KEYS, RedisView
+from ._places import running_place, shown
+from ._redis_view import RedisView, is_called_by_fakeredis
 from ._replay import Histories, one_at_a_time
 
 T = TypeVar("T")
@@ -71,11 +73,14 @@ class Inspector(_virtual.World):
         module_state: ModuleState,
         predicate: str,
         has_floats: bool,
-        expiries: Sequence[bool] = (),
+        answers: Sequence[bool] = (),
     ) -> None:
         """If it `has_floats`, its processes get a float in the place of each `Time`."""
         self._has_floats = has_floats
-        self.redis = RedisView(expiries, self.refuse)
+        self.expiries = Expiries(answers)
+        self._redis = RedisView(self.expiries, self.refuse)
+        #: The clock that it has got from each process, by the address of that.
+        self._clocks: dict[int, _virtual.World] = {}
         #: The latest process that it has shown with a `Time`.
         self.with_open_times: Live | None = None
         self._module_state = module_state
@@ -112,7 +117,7 @@ class Inspector(_virtual.World):
                 if fault := live.world.transactions.hide_uncommitted():
                     self.refuse(fault)
                 roots = [*live.attributes.values(), *live.changes.values()]
-                self.redis.watch(self._adopt(live, roots))
+                self._redis.watch(self._adopt(live, roots))
             finally:
                 sys.setprofile(profile)
 
@@ -147,7 +152,7 @@ class Inspector(_virtual.World):
                     self._refusal = self._refusal or live.step.refusal
                     live.close()
                 # The predicate keeps this object, which must not keep theirs from being collected.
-                self._lives, self._owners, self._latest = {}, {}, None
+                self._lives, self._owners, self._clocks, self._latest = {}, {}, {}, None
                 if self._refusal:
                     raise self._refusal
             modules.check()
@@ -183,7 +188,19 @@ class Inspector(_virtual.World):
     def seconds(self, start: int) -> Any:
         if self._latest is None:
             self.refuse(f"{self._predicate} cannot read a clock. Keep a flag in an attribute.")
-        return self._latest.world.seconds(start)
+        world = self._latest.world
+        if is_called_by_fakeredis():
+            return world.seconds(start)
+
+        # The first evaluation sees the time of the latest event, so its counterexample is real.
+        if id(world) not in self._clocks:
+            what = f"something that {shown(running_place())} reads"
+            has_expired = functools.partial(self.expiries.has_expired, what)
+            is_later = has_expired()
+            self._clocks[id(world)] = (
+                LaterClock(world, has_expired, self.refuse) if is_later else world
+            )
+        return self._clocks[id(world)].seconds(start)
 
     def process_id(self) -> int:
         return self._latest.world.process_id() if self._latest else 0
@@ -215,7 +232,7 @@ def inspected(
     """Returns the result of a predicate that may read the objects of replayed processes.
 
     If it fails on an object with a `Time`, it must fail with floats too. Otherwise the check starts
-    again with floats. It is refused if its result depends on whether a key of Redis has expired.
+    again with floats. It is refused if its result depends on whether something has expired.
     """
     inspector = Inspector(subject.histories, subject.module_state, predicate, has_floats=False)
     try:
@@ -234,21 +251,21 @@ def inspected(
             inspector.with_open_times.need_numbers()
 
     # An invariant that fails needs no time to pass for that, so its counterexample is real. Any
-    # other result may change as keys expire, as that of `is_final` does after the last event.
+    # other result may change as time passes, as that of `is_final` does after the last event.
     if kind == "invariant" and not holds(result):
         return result
     evaluation_count = 1
-    while expiries := inspector.redis.next_expiries():
+    while answers := inspector.expiries.next_answers():
         evaluation_count += 1
         if evaluation_count > EVALUATIONS_MAX:
-            raise ProtocolError(TOO_MANY_KEYS.format(predicate=predicate), place)
+            raise ProtocolError(TOO_MANY_EXPIRIES.format(predicate=predicate), place)
 
-        inspector = Inspector(subject.histories, subject.module_state, predicate, False, expiries)
+        inspector = Inspector(subject.histories, subject.module_state, predicate, False, answers)
         with inspector.activated():
             is_same = holds(evaluate(inspector)) == holds(result)
         if not is_same:
-            key = inspector.redis.last_expired()
-            raise ProtocolError(DEPENDS_ON_EXPIRY.format(predicate=predicate, key=key), place)
+            what = inspector.expiries.last_expired()
+            raise ProtocolError(DEPENDS_ON_EXPIRY.format(predicate=predicate, what=what), place)
     return result
 
 

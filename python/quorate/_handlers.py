@@ -76,12 +76,16 @@ class Handlers(Group):
         oracle: Oracle | None,
         settings: dict[str, Any],
         model: Sequence[Any],
-        replay_bounds: Sequence[int] = (),
+        replay_bounds: Sequence[int],
+        has_coarse_clock: bool,
     ) -> None:
         #: The fields of `Bounds` in `_live.py`.
         self.replay_bounds = tuple(replay_bounds)
+        #: Whether the model has a resolution, so that two readings of replayed code can coincide.
+        self.has_coarse_clock = has_coarse_clock
         #: All that the steps of this object depend on, beside their calls, as a text.
         self.identity = repr((n, f, values, last, settings, tuple(model), self.replay_bounds))
+        self.identity += " with a resolution" if has_coarse_clock else ""
         #: The value of each parameter.
         self.settings = settings
         #: The role of each process. The n processes of the class itself come first.

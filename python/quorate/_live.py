@@ -124,7 +124,8 @@ class _Loop(EventLoop):
             self.world.note_reading()
         if caller.startswith("asyncio.") or caller == EventLoop.__module__:
             return self.world.same_seconds(_virtual.MONOTONIC_START)
-        return self.world.seconds(_virtual.MONOTONIC_START)
+        # A predicate has its own world, in which time may have passed since the latest event.
+        return (_virtual.running_world() or self.world).seconds(_virtual.MONOTONIC_START)
 
     def call_later(self, delay: Any, callback: Any, *arguments: Any, context: Any = None) -> Any:  # type: ignore[override]
         # Its deadline is only for `when()`, so this is no reading for which a search tries values.

@@ -1,8 +1,7 @@
 """Keeps a predicate from a wrong view of a served fakeredis.
 
-The clock of a server moves only at its events, and its keys expire only when a command meets them.
-So between two events a key may be gone although the state still has it. A predicate is therefore
-evaluated for each set of the keys that it reads and that can expire. All results must be the same.
+Its keys expire only when a command meets them. Each key that the predicate reads and that can
+expire is a question to `_expiries.py`, so the server needs no later clock.
 
 The objects that are changed here belong to a process which only that predicate will read.
 """
@@ -10,21 +9,11 @@ The objects that are changed here belong to a process which only that predicate 
 from __future__ import annotations
 
 import sys
-from collections.abc import Callable, Sequence
+import traceback
+from collections.abc import Callable
 from typing import Any, NoReturn
 
-#: The most evaluations of one predicate in one state. That is enough for six keys.
-EVALUATIONS_MAX = 64
-
-DEPENDS_ON_EXPIRY = (
-    "{predicate} depends on whether the key {key} has expired, and a predicate is not evaluated "
-    "while time passes. Let a handler read the key and keep the answer in an attribute, or let the "
-    "predicate accept that the key is gone."
-)
-
-TOO_MANY_KEYS = (
-    "{predicate} reads too many keys that can expire to try each set of them. Read at most six."
-)
+from ._expiries import Expiries
 
 _OTHER_DATABASE = (
     "This reads the Redis database {own}, but there are keys in database {other}. Begin the "
@@ -32,15 +21,18 @@ _OTHER_DATABASE = (
 )
 
 
+def is_called_by_fakeredis() -> bool:
+    """Returns true if code of fakeredis is running on this thread."""
+    frames = (frame for frame, _ in traceback.walk_stack(None))
+    return any(str(frame.f_globals.get("__name__")).startswith("fakeredis.") for frame in frames)
+
+
 class RedisView:
     """What one evaluation of a predicate sees of each fakeredis."""
 
-    def __init__(self, expiries: Sequence[bool], refuse: Callable[[str], NoReturn]) -> None:
-        """`expiries` says of the first keys that it reads whether each is gone. No other is."""
-        self.expiries = list(expiries)
+    def __init__(self, expiries: Expiries, refuse: Callable[[str], NoReturn]) -> None:
+        self._expiries = expiries
         self._refuse = refuse
-        #: The keys that it has read and that can expire, in the order of `expiries`.
-        self.keys: list[bytes] = []
 
     def watch(self, things: list[Any]) -> None:
         """Takes control of the servers and the clients among the objects of a process."""
@@ -57,7 +49,7 @@ class RedisView:
                 self._watch_selection(thing)
 
     def _watch_expiry(self, database: Any) -> None:
-        """Lets `expiries` decide on each key whose time has not come by the latest event."""
+        """Lets the `Expiries` decide on each key whose time has not come by the latest event."""
         was_expired = database.expired
         names = {id(item): key for key, item in database._dict.items()}
         is_gone: dict[bytes, bool] = {}
@@ -70,10 +62,8 @@ class RedisView:
 
             key = names[id(item)]
             if key not in is_gone:
-                if len(self.keys) == len(self.expiries):
-                    self.expiries.append(False)
-                is_gone[key] = self.expiries[len(self.keys)]
-                self.keys.append(key)
+                what = f"the key {key.decode(errors='replace')!r}"
+                is_gone[key] = self._expiries.has_expired(what)
             return is_gone[key]
 
         def remove_expired() -> None:
@@ -102,15 +92,3 @@ class RedisView:
             self._refuse(_OTHER_DATABASE.format(own=own, other=others[0]))
 
         client.execute_command, client.pipeline = execute_command, refuse
-
-    def next_expiries(self) -> list[bool] | None:
-        """Returns the `expiries` of the next evaluation, depth first, or `None` after the last."""
-        expiries = self.expiries[: len(self.keys)]
-        while expiries and expiries[-1]:
-            expiries.pop()
-        return [*expiries[:-1], True] if expiries else None
-
-    def last_expired(self) -> str:
-        """Returns the last key that this evaluation has found gone, for a message."""
-        gone = [key for key, is_gone in zip(self.keys, self.expiries, strict=False) if is_gone]
-        return repr(gone[-1].decode(errors="replace"))

@@ -307,13 +307,29 @@ class Subject(Declaration):
                 self.start_again_for(error)
 
     def driver(
-        self, n: int, f: int, values: int, rounds: int | None, settings: Any, model: Any
+        self,
+        n: int,
+        f: int,
+        values: int,
+        rounds: int | None,
+        settings: Any,
+        model: Any,
+        resolution_ticks: int | None,
     ) -> Driver:
-        """Makes a driver, and keeps it for the audit in `conclude`. `entry.rs` calls it."""
+        """Makes a driver, and keeps it for the audit in `conclude`. `entry.rs` calls it.
+
+        `resolution_ticks` is `None` unless the class is replayed and the model has clocks.
+        """
+        # An option, a scenario or a trace may give clocks, which then count as declared.
+        if resolution_ticks is not None and self.clocks is None:
+            self._is_asked_with_clocks = self._is_stale = True
+            raise _core.OrderObserved
+
         self._refuse_drawn(n)
         parameters = self._parameter_values(settings)
         bounds = self._replay_bounds(settings)
-        driver = Driver(self, n, f, values, rounds, None, parameters, model, bounds)
+        is_coarse = bool(resolution_ticks)
+        driver = Driver(self, n, f, values, rounds, None, parameters, model, bounds, is_coarse)
         self.drivers.append(driver)
         return driver
 

@@ -88,8 +88,7 @@ class Surroundings(_virtual.World):
         #: Whether each reading is a `float`, and whether the engines give its number.
         self._has_floats = self._role in handlers.subject.numeric_roles  # type: ignore[attr-defined]
         self.has_engine_clock = self._has_floats and handlers.has_clocks
-        #: Whether the class declares a resolution, so that two readings can coincide.
-        self._is_coarse = handlers.subject.has_coarse_clock
+        self._is_coarse = handlers.has_coarse_clock
         #: The number of readings so far, without those by which `asyncio` sets its timers.
         self._reading_count = 0
         #: The clock of the engines at the latest event, and the latest reading that code has got.
@@ -197,10 +196,10 @@ class Surroundings(_virtual.World):
         """Lets the check start again with random runs, if the model has clocks.
 
         The timeline knows no pause, drift, resolution or jump, so nothing that it says of a reading
-        is sure then. That also holds if the class declares none of them, because an option or the
-        test of an assumption can add each.
+        is sure then. That also holds if the model has none of them, because the test of an
+        assumption can add each.
         """
-        if self.may_pause or self._subject.has_clocks_option:
+        if self.may_pause:
             self.need_numbers()
 
     def relate_readings(self) -> None:
@@ -257,13 +256,6 @@ class Surroundings(_virtual.World):
         return holds
 
     def need_numbers(self) -> NoReturn:
-        # A saved run does not tell the package of that option, so it could not be repeated.
-        if self._subject.has_clocks_option and not self.may_pause:
-            self.refuse(
-                "This uses a reading of the clock, which the option clocks alone does not reach. "
-                "Write clocks = q.Clocks() in the checked class."
-            )
-
         error = NeedsNumbers("This needs the number of a time.", running_place())
         error.role = self._role
         error.is_timed = self._is_timed

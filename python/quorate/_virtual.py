@@ -215,7 +215,7 @@ def is_unobserved() -> bool:
     return _here.is_unobserved
 
 
-def _world() -> World | None:
+def running_world() -> World | None:
     """Returns the world of the running code, or `None` if that is to get the real things.
 
     A module is imported only once, so what it does then must not be a part of any step.
@@ -400,7 +400,7 @@ class _StandIn:
         self.virtual = virtual
 
     def __call__(self, *arguments: Any, **keywords: Any) -> Any:
-        world = _world()
+        world = running_world()
         if world is None:
             return self.real(*arguments, **keywords)
         return self.virtual(world, *arguments, **keywords)
@@ -422,7 +422,7 @@ class _CachedFunction:
         self._empty = _empty_copy(real)
 
     def _of_process(self) -> Any:
-        world = _world()
+        world = running_world()
         if world is None:
             return self.real
         if self not in world.caches():
@@ -623,7 +623,7 @@ def _method(real: Any, virtual: Callable[..., Any]) -> Callable[..., Any]:
     """Returns a method that calls `virtual` with the world and its own arguments, if it has one."""
 
     def method(self: Any, *arguments: Any, **keywords: Any) -> Any:
-        world = _world()
+        world = running_world()
         if world is None:
             return real(self, *arguments, **keywords)
         return virtual(world, self, *arguments, **keywords)
@@ -733,13 +733,13 @@ def _datetime_methods() -> dict[str, Any]:
     real = dict(vars(datetime.datetime))
 
     def now(cls: Any, tz: Any = None) -> Any:
-        world = _world()
+        world = running_world()
         if world is None:
             return real["now"].__get__(None, cls)(tz)
         return cls.fromtimestamp(_wall_number(world), tz)
 
     def utcnow(cls: Any) -> Any:
-        if _world() is None:
+        if running_world() is None:
             return real["utcnow"].__get__(None, cls)()
         return now(cls, datetime.timezone.utc).replace(tzinfo=None)
 
@@ -820,7 +820,7 @@ def _audit(event: str, arguments: tuple[Any, ...]) -> None:
         what = _OUTSIDE[event]
 
     if what is not None:
-        world = _world()
+        world = running_world()
         if world is not None:
             refuse_outside(world, what)
 
@@ -932,7 +932,7 @@ def _refuse_hash(frame: types.FrameType) -> None:
     """Refuses `hash` in the user's code, except where it serves a set or a dict."""
     code = frame.f_code
     is_harmless = code.co_name == "__hash__" or is_library(code.co_filename)
-    world = None if is_harmless else _world()
+    world = None if is_harmless else running_world()
     if world is not None:
         world.refuse(
             "The hash of a string differs from one real process to the next, whereas all processes "
@@ -951,6 +951,6 @@ def catch_escapes(frame: types.FrameType, function: Any) -> None:
 
     name = real_reader(function)
     if name is not None:
-        world = _world()
+        world = running_world()
         if world is not None:
             world.refuse(escape_message("This", name))

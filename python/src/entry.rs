@@ -11,7 +11,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate::CatalogueEntry;
 use quorate::internal::{CALLS_FAIL, Databases, OwnBounds, REPEAT_REQUESTS};
-use quorate::kernel::{Problem, Requirement, Setup, Value};
+use quorate::kernel::{Group, Problem, Requirement, Setup, Value};
 use quorate::problems::{
     AtomicCommitment, Consensus, CoordinatedAttack, FailureDetection, Generals,
     InteractiveConsistency, LatticeAgreement, LeaderElection, Linearizable, Multicast,
@@ -87,7 +87,10 @@ fn configure<C: Send + Sync + 'static>(
 
         // The key is all that the driver is told. So setups with equal keys have the same steps,
         // and can share one table, which also says whether calls fail.
-        let key = (setup.group.n, setup.group.f, setup.domain.size, setup.rounds, settings, model);
+        let Group { n, f } = setup.group;
+        let clocks = setup.clocks.filter(|_| declaration.has_replay);
+        let resolution_ticks = clocks.map(|clocks| clocks.model().resolution_ticks);
+        let key = (n, f, setup.domain.size, setup.rounds, settings, model, resolution_ticks);
         let whole_key = (key.clone(), setup.number(CALLS_FAIL, 0, 0, 1)?);
         if let Some((_, config)) = lock(&configured).iter().find(|(known, _)| *known == whole_key) {
             return Ok(ByAddress::clone(config));

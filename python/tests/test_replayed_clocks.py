@@ -60,16 +60,17 @@ def test_a_pause_or_a_jump_leaves_no_proof_and_no_contrary_assumption(design):
     assert "never set back" not in str(verdict) and DISTINCT not in verdict.assumes
 
 
-def test_the_option_clocks_is_not_ignored():
+def test_clocks_that_an_option_gives_count_as_declared():
     class Declared(Stamper):
         clocks = q.Clocks()
 
-    coarse = q.Clocks(resolution=15)
-    assert q.check(Declared, clocks=coarse, budget="500ms").outcome != "proved"
-    with pytest.raises(q.ProtocolError, match=r"Write clocks = q.Clocks\(\)"):
-        q.check(Stamper, clocks=coarse)
+    for design in Stamper, Declared:
+        assert q.check(design, clocks=q.Clocks(resolution=15)).violated == ["no-exception"]
 
 
-def test_the_command_line_does_not_ignore_it_either():
-    result = quorate("check", f"{__file__}:Stamper", "--clocks", "resolution=15ms")
-    assert "Write clocks = q.Clocks()" in result.stderr
+def test_a_scenario_and_a_trace_keep_such_clocks(tmp_path):
+    scenario, trace = tmp_path / "coarse.toml", tmp_path / "coarse.jsonl"
+    scenario.write_text(f'protocol = "{__file__}:Stamper"\nclocks = "resolution=15ms"\n')
+
+    assert quorate("check", scenario, "--trace", trace).stdout.startswith("violated: no-exception")
+    assert quorate("replay", trace).stdout.startswith("violated: no-exception")

@@ -5,7 +5,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::any::Any;
 
-use crate::{Domain, Group, Process};
+use crate::{Clocks, Domain, Group, Process};
 
 /// The user's settings for a protocol: group size, value domain, delay bound and parameters. Most
 /// protocols use it directly as their configuration.
@@ -35,6 +35,8 @@ pub struct Setup {
     /// Whether every run keeps to the bound on delays and to the durations of timers from its
     /// start, or the model has clocks.
     pub synchronous: bool,
+    /// The bounds on clocks, if the question or the protocol gives any.
+    pub clocks: Option<Clocks>,
 }
 
 impl Setup {
@@ -59,6 +61,7 @@ impl Setup {
             asynchronous: false,
             auxiliary_outputs: true,
             synchronous: false,
+            clocks: None,
         }
     }
 

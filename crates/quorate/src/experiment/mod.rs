@@ -352,6 +352,7 @@ impl Experiment {
             asynchronous: self.timing().min(self.descriptor.timing) == Timing::Asynchronous
                 && self.clocks().is_none(),
             synchronous: self.timing() == Timing::Synchronous || self.clocks().is_some(),
+            clocks: self.clocks(),
             restarts: self.has_restarts(),
             auxiliary_outputs: self.judges_auxiliary_outputs(),
             ..Setup::of(self.group, self.domain)
