@@ -3,13 +3,14 @@
 import json
 import os
 import shlex
+import shutil
 import signal
 import subprocess
 import sys
 import urllib.request
 
 import pytest
-from conftest import ASSIGNMENTS, QUORATE, quorate, solution, solution_file
+from conftest import ASSIGNMENTS, QUORATE, ROOT, quorate, solution, solution_file
 
 import quorate as q
 
@@ -223,3 +224,34 @@ def test_a_python_file_takes_synonyms_and_a_crash_beside_a_traitor(tmp_path):
     result = quorate("simulate", "flood.py", "--nodes", "4", "-f", "2", *faults, cwd=tmp_path)
     assert result.stderr.count("is read as") == 2
     assert "counts as a traitor that falls silent: p1" in result.stdout, result
+
+
+def test_the_command_assumes_a_rule_without_which_a_class_is_refused(write):
+    file = write("""
+        class Once(q.Protocol, n=2, f=0):
+            count = 0
+
+            def on_input(self):
+                if self.me == 0:
+                    self.send(1, "hello")
+
+            def on_message(self, sender, message):
+                self.count += 1
+                if self.count == 2:
+                    self.send(0, object())
+
+            def invariant_few(self):
+                return self.count < 5
+    """)
+    printed = quorate("check", file).stdout
+    assert printed.startswith("proved") and "no message is duplicated" in printed
+
+
+def test_a_checkpoint_of_an_earlier_engine_is_done_anew(tmp_path):
+    shutil.copytree(ROOT / "python/tests/cases/stored", tmp_path, dirs_exist_ok=True)
+    command = ["check", "jobs.py", "--max-timeouts", "3", "--checkpoint", "jobs.checkpoint", "-v"]
+
+    printed = quorate(*command, "--budget", "0s", cwd=tmp_path).stdout
+    assert "An earlier version of the engines has saved jobs.checkpoint" in printed
+    printed = quorate(*command, cwd=tmp_path).stdout
+    assert printed.startswith("proved within bounds") and "was resumed" in printed

@@ -66,6 +66,8 @@ pub(crate) struct Evidence {
     pub(crate) ballot_obstacle: Option<String>,
     /// What has become of the search, if it was shared with other processes.
     pub(crate) saving: Option<Saving>,
+    /// Whether that search has begun again, because its checkpoint was of an earlier engine.
+    pub(crate) is_redone: bool,
     pub(crate) statistics: Statistics,
     /// Remarks for the reader. No decision depends on them.
     pub(crate) notes: Vec<Note>,
@@ -420,6 +422,7 @@ impl Evidence {
             misses_reachable_state: false,
             ballot_obstacle: None,
             saving: None,
+            is_redone: false,
             statistics: Statistics::default(),
             notes: Vec::new(),
         }

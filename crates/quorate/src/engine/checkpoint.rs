@@ -21,19 +21,34 @@ use crate::evidence::Saving;
 use crate::experiment::Experiment;
 use crate::resources::Sharing;
 
+/// Ends the question in a checkpoint of a user's protocol. Its number grows with each change of
+/// the engines that gives such a protocol other states or steps.
+const ENGINE_MARK: &str = " on engine 2";
+
+/// Where a shared search begins.
+pub(super) enum Start {
+    Fresh,
+    Resumed(Box<Checkpoint>),
+    /// An earlier engine has saved the checkpoint, so its work is done again.
+    Outdated,
+}
+
 /// Tells the search where to save itself, and loads what it resumes.
 pub(super) fn prepare(
     experiment: &Experiment,
     sharing: &Sharing,
     options: &mut NetworkSearchOptions,
-) -> Result<Option<Checkpoint>> {
+) -> Result<Start> {
     // A checkpoint names its question and its options, so that no other search can continue it.
     let hosts = options.hosts.clone();
     let host = hosts.as_ref().map(|hosts| format!(" # {hosts:?}")).unwrap_or_default();
     let command = experiment.explicit().group(experiment.group).command();
     let search = format!("{command}{host}\n{:?}\n", options.scope);
     // The saved states are those of the code as it was, so after an edit they would prove nothing.
-    let question = format!("{search}{}", code_hash(experiment));
+    let (question, mark) = match code_hash(experiment) {
+        Some(hash) => (format!("{search}{hash}{ENGINE_MARK}"), ENGINE_MARK),
+        None => (format!("{search}0"), ""),
+    };
 
     // Each host has its own file, so that hosts can share a folder.
     let file_at = |path: &Path| {
@@ -45,10 +60,13 @@ pub(super) fn prepare(
     };
     options.checkpoint_file = sharing.checkpoint.as_deref().map(file_at);
 
-    let Some(file) = sharing.resume.as_deref().map(file_at) else { return Ok(None) };
+    let Some(file) = sharing.resume.as_deref().map(file_at) else { return Ok(Start::Fresh) };
     match read_checkpoint(&file) {
-        Ok(checkpoint) => Ok(Some(checkpoint)),
+        Ok(checkpoint) => Ok(Start::Resumed(Box::new(checkpoint))),
         Err(CheckpointError::OtherQuestion(saved)) if saved.starts_with(&search) => {
+            if !saved.ends_with(mark) {
+                return Ok(Start::Outdated);
+            }
             Err(Error::File(format!(
                 "{} was saved before the protocol's code was changed: delete it to start again",
                 file.path.display()
@@ -60,19 +78,19 @@ pub(super) fn prepare(
 
 /// Returns a hash that changes with the code of the protocol. A built-in protocol needs none,
 /// because a checkpoint names the version of Quorate.
-fn code_hash(experiment: &Experiment) -> u64 {
+fn code_hash(experiment: &Experiment) -> Option<u64> {
     if let Some(hash) = experiment.question.source_hash {
-        return hash;
+        return Some(hash);
     }
     if experiment.capabilities.origin == Origin::Catalogue {
-        return 0;
+        return None;
     }
 
     // A user's protocol in Rust is a part of this program.
     let program = std::env::current_exe().and_then(std::fs::read).unwrap_or_default();
     let mut hasher = FxHasher::default();
     hasher.write(&program);
-    hasher.finish()
+    Some(hasher.finish())
 }
 
 fn resume_error(path: &Path, refusal: &CheckpointError) -> Error {

@@ -34,6 +34,7 @@ use quorate_checker::network as checker;
 use quorate_checker::network::{Checkpoint, Durations, NetworkSearchOptions, NetworkSearchResult};
 use quorate_kernel::{Timing, substitute_names};
 
+use crate::engine::checkpoint::Start;
 use crate::engine::search_options::Search;
 use crate::engine::{NetworkRunner, checkpoint};
 use crate::error::{Result, refuse};
@@ -156,11 +157,11 @@ impl NetworkRunner<'_> {
             return self.evidence_of_search(search, work.is_some(), &options, result, started);
         };
 
-        let result = self.explore_shared(sharing, &mut options)?;
+        let (result, is_redone) = self.explore_shared(sharing, &mut options)?;
         let saving = checkpoint::saving(&result.findings);
         let evidence =
             self.evidence_of_search(search, work.is_some(), &options, result, started)?;
-        Ok(Evidence { saving: Some(saving), ..evidence })
+        Ok(Evidence { saving: Some(saving), is_redone, ..evidence })
     }
 
     fn explore(
@@ -200,26 +201,31 @@ impl NetworkRunner<'_> {
         Some(result)
     }
 
-    /// Runs the checker together with the other hosts, from and to a checkpoint.
+    /// Runs the checker together with the other hosts, from and to a checkpoint. Also returns
+    /// whether the checkpoint was of an earlier engine, so that the search has begun again.
     fn explore_shared(
         &self,
         sharing: &Sharing,
         options: &mut NetworkSearchOptions,
-    ) -> Result<NetworkSearchResult> {
+    ) -> Result<(NetworkSearchResult, bool)> {
         assert!(options.scope.durations != Durations::Exact, "`check_sharable` refuses zones");
         if let Some(result) = self.explore_unsplit(options) {
-            return Ok(result);
+            return Ok((result, false));
         }
 
         #[cfg(feature = "hosts")]
         let _connection = super::hosts::connect(self.experiment, sharing, options)?;
-        let saved = checkpoint::prepare(self.experiment, sharing, options)?;
+        let (saved, is_redone) = match checkpoint::prepare(self.experiment, sharing, options)? {
+            Start::Fresh => (None, false),
+            Start::Resumed(saved) => (Some(*saved), false),
+            Start::Outdated => (None, true),
+        };
         let result = self.explore(options, saved);
         // The connection ends with this function, and the options must not keep it open.
         options.hosts = None;
 
         checkpoint::check_accepted(sharing, &result.findings)?;
-        Ok(result)
+        Ok((result, is_redone))
     }
 
     /// Refuses a checkpoint or hosts if the search that the scope needs cannot be shared. The scope

@@ -36,11 +36,19 @@ pub(crate) struct Ledger {
     pub(crate) records: Vec<JobRecord>,
     /// What has become of the search that a checkpoint or hosts are for, once it has run.
     pub(crate) saving: Option<Saving>,
+    /// Whether that search has begun again, because its checkpoint was of an earlier engine.
+    pub(crate) is_redone: bool,
 }
 
 impl Ledger {
     pub(crate) fn new(asked: &Experiment) -> Self {
-        Self { asked: asked.clone(), evidence: Vec::new(), records: Vec::new(), saving: None }
+        Self {
+            asked: asked.clone(),
+            evidence: Vec::new(),
+            records: Vec::new(),
+            saving: None,
+            is_redone: false,
+        }
     }
 
     /// Returns the violated requirement that the verdict would show, with its counterexample.
@@ -120,6 +128,7 @@ impl Ledger {
     /// Records a job that has ended. `purpose` says why its stage has chosen it.
     pub(super) fn record(&mut self, purpose: &'static str, job: &Job, evidence: &Evidence) {
         self.saving = evidence.saving.or(self.saving);
+        self.is_redone |= evidence.is_redone;
 
         // A guided search whose method does not apply to the protocol has done nothing.
         let is_guided = matches!(job.engine, Engine::Guided(_));

@@ -77,7 +77,8 @@ pub(super) fn notes(ledger: &Ledger, verdict: &Verdict) -> Vec<Note> {
     if let Some(path) = &sharing.resume
         && ledger.saving.is_some()
     {
-        notes.push(Note::Resumed(path.clone()));
+        let note = if ledger.is_redone { Note::Redone } else { Note::Resumed };
+        notes.push(note(path.clone()));
     }
 
     let Some(path) = sharing.checkpoint.clone() else { return notes };

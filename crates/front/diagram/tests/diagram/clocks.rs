@@ -37,6 +37,16 @@ fn counterexamples_match_golden_files() {
 }
 
 #[test]
+fn a_long_name_keeps_clear_of_the_titles_of_times() {
+    let mut trace = saved("commit-wait");
+    trace.header.names[0] = "lastWriterWins".into();
+
+    let drawn = text(&trace, &BARE);
+    let words = Vec::from_iter(drawn.split_whitespace().take(6));
+    assert_eq!(words, ["true", "ms", "clock", "lastWriterWins", "shard0", "shard1"], "{drawn}");
+}
+
+#[test]
 fn a_run_of_a_library_has_times_holds_and_pauses() {
     let trace = saved("library-lock");
     golden("library-lock.txt", &listing(&trace, 100, usize::MAX, true));

@@ -1,0 +1,18 @@
+"""Commit 2bf086be has saved `jobs.checkpoint`, when a choice without effect was still a step."""
+
+import quorate as q
+
+
+class Jobs(q.Protocol, n=2, f=0):
+    def start(self):
+        self.is_done = [False] * 2
+
+    @q.action(fair=True)
+    def finish(self):
+        job = self.any_of(range(2))
+        if self.any_of([False, True]):
+            self.is_done[job] = True
+
+    @staticmethod
+    def invariant_some_job_is_left(processes):
+        return not all(all(p.is_done) for p in processes)
