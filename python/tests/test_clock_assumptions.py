@@ -286,3 +286,14 @@ def test_a_delay_that_cannot_be_the_declaration_gives_no_proof_for_the_usual_bou
     with pytest.raises(q.ProtocolError, match="only beside a timing"):
         q.check(Untimed, timing="synchronous")
     assert q.check(Untimed, timing="synchronous", delay="20ms").proved
+
+
+def test_a_proof_names_the_resolution_with_which_it_was_tried():
+    class Stamping(q.Protocol, n=1, f=0):
+        async def on_input(self):
+            before = self.now()
+            await q.sleep(2)
+            assert before < self.now()
+
+    assert "no clock is coarser than 1 ms" in q.check(Stamping).assumes
+    assert q.check(Stamping, clocks=q.Clocks(resolution=16)).violated

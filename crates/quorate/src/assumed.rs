@@ -38,6 +38,8 @@ pub enum Assumed {
     Delays { least_ticks: u64, most_ticks: u64, after_gst: bool },
     /// No clock drifts.
     ExactClocks,
+    /// Two readings may coincide, but the resolution of each clock is at most so many ticks.
+    Resolution(u64),
     /// A timer that is restarted for ever does not hide a deadlock.
     NoDeadlockBehindTimers,
     /// After GST, no timer fires while a message is on its way.
@@ -96,6 +98,9 @@ impl Assumed {
             | Self::Serializable { .. }
             | Self::Guarantee(_) => true,
 
+            // Nearly every clock is that fine.
+            Self::Resolution(_) => false,
+
             // The protocol declares these of its own code.
             Self::DeclaredMonotone
             | Self::DeclaredSymmetry
@@ -135,6 +140,7 @@ impl Assumed {
             Self::IndependentSenders => "independent-senders",
             Self::Delays { .. } => "delays",
             Self::ExactClocks => "exact-clocks",
+            Self::Resolution(_) => "clock-resolution",
             Self::NoDeadlockBehindTimers => "no-deadlock-behind-timers",
             Self::MessagesBeforeTimers => "messages-before-timers",
             Self::TimerRatio(_) => "timer-ratio",
@@ -173,6 +179,7 @@ impl Display for Assumed {
                 write!(out, "a message takes between {} and {most}{after}", ms_text(*least_ticks))
             }
             Self::ExactClocks => out.write_str("clocks are exact"),
+            Self::Resolution(ticks) => write!(out, "no clock is coarser than {}", ms_text(*ticks)),
             Self::NoDeadlockBehindTimers => {
                 out.write_str("no deadlock hides behind a timer that is always set again")
             }
@@ -251,6 +258,7 @@ mod tests {
             Assumed::Guarantee("store is linearizable".into()),
         ];
         let folded = [
+            Assumed::Resolution(1_000),
             Assumed::DeclaredMonotone,
             Assumed::DeclaredSymmetry,
             Assumed::IndependentSenders,

@@ -35,7 +35,7 @@ const TESTED_DRIFT_PPM: u32 = 1_000;
 
 /// The resolution with which a proof is tested that assumes exact readings. It is the millisecond,
 /// in which most programs take their timestamps.
-const TESTED_RESOLUTION_TICKS: u64 = 1_000;
+pub(crate) const TESTED_RESOLUTION_TICKS: u64 = 1_000;
 
 /// One step from a scope to a wider one. Raising a bound of a proof and testing an assumption are
 /// both such steps.

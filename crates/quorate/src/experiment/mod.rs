@@ -57,7 +57,7 @@ use quorate_simulator::semantics::{Names, SystemModel};
 pub(crate) use self::condition::Ambiguity;
 use self::condition::Condition;
 pub use self::condition::NEVER;
-pub(crate) use self::derivation::{RAISED_MAX, Widening};
+pub(crate) use self::derivation::{RAISED_MAX, TESTED_RESOLUTION_TICKS, Widening};
 pub use self::network::Network;
 pub(crate) use self::requirements::Selection;
 pub use self::requirements::{Required, Unclaimed};

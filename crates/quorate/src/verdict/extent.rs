@@ -35,7 +35,7 @@ use quorate_trace::Outcome;
 
 use crate::assumed::{Assumed, Unbounded};
 use crate::evidence::{AssumptionTest, Condition, Evidence, Explored};
-use crate::experiment::{Experiment, Required};
+use crate::experiment::{Experiment, Required, TESTED_RESOLUTION_TICKS};
 use crate::phrase::assumed;
 use crate::question::{Adversary, Fairness, Max};
 use crate::scope::{Dimension, Gap, Limit, Model, Scope};
@@ -381,6 +381,10 @@ impl Extent {
             match test {
                 AssumptionTest::Needless(needless) => {
                     self.rules.retain(|rule| !needless.contains(rule));
+                    // The test says nothing of a coarser clock than the one that it has tried.
+                    if needless.contains(&Assumption::DistinctReadings) {
+                        self.assumes.push(Assumed::Resolution(TESTED_RESOLUTION_TICKS));
+                    }
                 }
                 AssumptionTest::Needed(condition) => self.only_if.push(Condition::clone(condition)),
             }
