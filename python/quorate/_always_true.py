@@ -17,18 +17,22 @@ import collections
 import functools
 import inspect
 import types
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 from ._ballots import Ballot
 from ._control_flow import own_nodes
 from ._errors import ProtocolError
 from ._inspection import Inspection, closure
+from ._source import Definition
 from ._syntax import annotations_of
 from ._values import Signed
 
 #: The fields of objects that are not the user's. A method of the user may have the same name.
 _FOREIGN_FIELDS = {"name", "value", "args", *dir(range), *dir(Ballot), *dir(Signed)}
+
+#: Picks the functions among the things that have a name.
+_Selection = Callable[[str, list[Any]], set[types.FunctionType]]
 
 _METHODS = (staticmethod, classmethod, types.MethodType)
 
@@ -101,14 +105,16 @@ class Lint:
         """Returns the classes from which `self` may have its members, in a method of these."""
         return {base for cls in definers for heir in self._heirs[cls] for base in heir.__mro__}
 
-    def _find_methods(self, name: str, definers: tuple[type, ...]) -> set[types.FunctionType]:
+    def _find_methods(
+        self, name: str, definers: tuple[type, ...], select: _Selection
+    ) -> set[types.FunctionType]:
         """Returns the methods with a name, or none if some class has other data by that name.
 
         It looks in the family of some classes, or without any in all of the user's classes.
         """
         members = self._members[name]
         classes = members.keys() & self._family(definers) if definers else members
-        return _as_functions(name, [member for cls in classes for member in members[cls]])
+        return select(name, [member for cls in classes for member in members[cls]])
 
     def reason_of_result(self, helper: types.FunctionType, wanted: bool | None) -> str | None:
         """Says why the truth of a function's result means nothing, or is `None`."""
@@ -131,6 +137,25 @@ def _as_functions(name: str, things: list[Any]) -> set[types.FunctionType]:
     if all(inspect.isfunction(function) and function.__name__ == name for function in functions):
         return {*functions}
     return set()
+
+
+def _as_getters(name: str, things: list[Any]) -> set[types.FunctionType]:
+    """Does what `_as_functions` does for properties."""
+    return _as_functions(
+        name, [thing.fget if type(thing) is property else None for thing in things]
+    )
+
+
+def _reason_of_generator(function: Definition | ast.Lambda) -> str | None:
+    """Says that one of the results of a function is a generator of truth values, or is `None`."""
+    results: list[ast.AST | None] = [function.body] if isinstance(function, ast.Lambda) else []
+    for statement in [] if isinstance(function, ast.Lambda) else function.body:
+        results += [part.value for part in own_nodes(statement) if isinstance(part, ast.Return)]
+
+    for result in results:
+        if isinstance(result, ast.GeneratorExp) and _is_comparison(result.elt):
+            return f"returns {ast.unparse(result)}. That {_GENERATOR}"
+    return None
 
 
 class Conditions:
@@ -166,6 +191,31 @@ class Conditions:
                 self._refuse(node.test, True)
                 for test in _conditions(node.test):
                     self._refuse(test, None)
+            elif isinstance(node, ast.Call):
+                self._refuse_arguments(node)
+
+    def _refuse_arguments(self, call: ast.Call) -> None:
+        """Refuses `require(x for ...)`, if that helper asserts its parameter as it is."""
+        generators = [argument for argument in call.args if isinstance(argument, ast.GeneratorExp)]
+        helpers = self._functions(call.func) if generators else set()
+        if len(helpers) != 1:
+            return
+
+        [helper] = helpers
+        parameters = list(helper.__code__.co_varnames[: helper.__code__.co_argcount])
+        if isinstance(call.func, ast.Attribute) and parameters[:1] in (["self"], ["cls"]):
+            del parameters[0]
+        tested = Conditions(helper, self._lint).tested_parameters()
+        for parameter, argument in zip(parameters, call.args, strict=False):
+            if parameter in tested and argument in generators:
+                self._raise(argument, _GENERATOR)
+
+    def tested_parameters(self) -> set[str]:
+        """Returns the variables of which this function uses nothing but the truth."""
+        tests = [node.test for node in self._nodes if isinstance(node, ast.Assert | ast.If)]
+        tests += [node.operand for node in tests if isinstance(node, ast.UnaryOp)]
+        loads = [node for node in self._nodes if isinstance(node, ast.Name)]
+        return {node.id for node in loads} - {node.id for node in loads if node not in tests}
 
     def refuse_anywhere(self) -> None:
         """Raises `ProtocolError` if a part of any condition is always true."""
@@ -234,11 +284,20 @@ class Conditions:
                     return self._reason(self._values[name], wanted, seen | {name})
             case ast.Name() | ast.Attribute() if self._functions(node):
                 return _UNCALLED
+            case ast.Attribute(receiver, name) if name not in self._inspection.assigned:
+                getters = self._methods(receiver, name, _as_getters)
+                if len(getters) == 1:
+                    return self._lint.reason_of_result(next(iter(getters)), wanted)
 
             case ast.BoolOp(ast.Or(), operands):
                 return self._reason(operands[-1], wanted, seen)
             case ast.BoolOp(_, operands) if self._functions(operands[-1]):
                 return f"ends in {ast.unparse(operands[-1])}, which {_UNCALLED}"
+            case ast.Call(ast.Name(name)) if self._bindings[name] == 1 and name not in seen:
+                if isinstance(local := self._values.get(name), ast.FunctionDef | ast.Lambda):
+                    return _reason_of_generator(local)
+            case ast.Call(ast.Name(name)) if (found := self._global_lambda(name)) is not None:
+                return _reason_of_generator(found)
             case ast.Call(callee) if len(self._functions(callee)) == 1:
                 [helper] = self._functions(callee)
                 return self._lint.reason_of_result(helper, wanted)
@@ -256,7 +315,7 @@ class Conditions:
         parts = (part for statement in body for part in own_nodes(statement))
         returns = [part for part in parts if isinstance(part, ast.Return)]
         if len(returns) != 1 or returns[0] is not body[-1] or not returns[0].value:
-            return None
+            return _reason_of_generator(self._definition)
 
         result = returns[0].value
         reason = self._reason(result, wanted, frozenset())
@@ -265,6 +324,18 @@ class Conditions:
     def _global(self, name: str) -> Any:
         """Returns the outer or global variable with a name. For a built-in one it is `None`."""
         return closure(self._function).get(name, self._function.__globals__.get(name))
+
+    def _global_lambda(self, name: str) -> ast.Lambda | None:
+        """Returns the lambda that an outer or global variable has, if its line has only one."""
+        function = None if self._bindings[name] else self._global(name)
+        if not inspect.isfunction(function) or function.__code__.co_name != "<lambda>":
+            return None
+        if not self._inspection.is_own_function(function):
+            return None
+
+        source = self._inspection.sources.of_file(function.__code__.co_filename)
+        lambdas = source.lambdas_at(function.__code__.co_firstlineno) if source else []
+        return lambdas[0] if len(lambdas) == 1 else None
 
     def _functions(self, node: ast.AST) -> set[types.FunctionType]:
         """Returns the functions that an expression may be, or none if it may be something else."""
@@ -275,7 +346,9 @@ class Conditions:
                 return self._methods(receiver, name)
         return set()
 
-    def _methods(self, receiver: ast.expr, name: str) -> set[types.FunctionType]:
+    def _methods(
+        self, receiver: ast.expr, name: str, select: _Selection = _as_functions
+    ) -> set[types.FunctionType]:
         """Returns the methods that `receiver.name` may be, or none if it may be a field.
 
         The type of a receiver other than `self` is not known, so it may be any class of the user,
@@ -283,10 +356,10 @@ class Conditions:
         """
         if isinstance(receiver, ast.Name) and receiver.id == "self":
             if definers := self._lint.definers(self._function):
-                return self._lint.methods(name, definers)
+                return self._lint.methods(name, definers, select)
 
         # The fields of a `SimpleNamespace` are declared nowhere.
         scopes = (self._inspection.attributes, self._function.__globals__)
         if name in _FOREIGN_FIELDS or any("SimpleNamespace" in names for names in scopes):
             return set()
-        return self._lint.methods(name, ())
+        return self._lint.methods(name, (), select)

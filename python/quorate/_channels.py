@@ -30,14 +30,18 @@ def _identity(descriptor: int) -> _Identity | None:
     return None
 
 
-def _standard_streams() -> set[_Identity | None]:
-    """Returns the identities of the standard streams, and `None`, which is no channel either."""
+def _standard_descriptors() -> list[int]:
     descriptors = [0, 1, 2]
     # A notebook or a test tool may have moved the terminal to another descriptor.
     for stream in (sys.stdout, sys.stderr):
         with contextlib.suppress(AttributeError, OSError, ValueError):
             descriptors.append(stream.fileno())
-    return {None, *map(_identity, descriptors)}
+    return descriptors
+
+
+def _standard_streams() -> set[_Identity | None]:
+    """Returns the identities of the standard streams, and `None`, which is no channel either."""
+    return {None, *map(_identity, _standard_descriptors())}
 
 
 def open_channels() -> list[int] | None:
@@ -67,3 +71,15 @@ def is_stream_of_channel(thing: Any) -> bool:
     except (OSError, ValueError):
         return False
     return identity is not None and identity not in _standard_streams()
+
+
+def is_writable_file(thing: Any) -> bool:
+    """Returns true for a file object that can change a file on a disk, but no standard stream."""
+    if type(thing) not in (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO):
+        return False
+    try:
+        descriptor = thing.fileno()
+        is_writable = thing.writable() and stat.S_ISREG(os.fstat(descriptor).st_mode)
+    except (OSError, ValueError):
+        return False
+    return is_writable and descriptor not in _standard_descriptors()

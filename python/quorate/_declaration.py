@@ -421,10 +421,9 @@ class Declaration:
 
     def _read_failed_calls(self) -> None:
         """Finds out whether the code expects a call of a service to fail."""
-        inspection = self.inspection
         #: The replies by which a call can fail. `failed_calls.rs` fills in its number and method.
         self.failed_replies: list[_core.Frozen] = []
-        if self.has_services and handles_failed_calls(inspection.functions, inspection.sources):
+        if self.has_services and handles_failed_calls(self.inspection, self.has_replay):
             for error in REFUSED, RESET:
                 self.failed_replies.append(self.codec.freeze(Reply(None, "", None, error)))
 
@@ -542,7 +541,8 @@ class Declaration:
 
         if self.has_replay:
             self.guarantees += [
-                "replayed code does not depend on the order of sets, or on the values of ids",
+                "replayed code does not depend on the order of sets, the values of ids, or the "
+                "garbage collector",
                 "no time passes while it computes",
             ]
             # With clocks the model states these itself, and no proof rests on a reading.

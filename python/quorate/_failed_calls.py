@@ -7,11 +7,9 @@ handler for such an error gets that parameter, and a check tests whether its pro
 from __future__ import annotations
 
 import ast
-import types
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 
-from ._source import Sources
-from ._syntax import last_name
+from ._inspection import Inspection
 
 #: The text by which these errors are told from those that the user's code raises.
 _TEXT = "the connection has failed"
@@ -28,9 +26,6 @@ _NAMES = {
     *("Exception", "BaseException", "ExceptionGroup", "BaseExceptionGroup"),
     "RedisError",
 }
-
-#: The retries of tenacity, which follow every exception unless they have the keyword `retry`.
-_RETRIES = {"retry", "AsyncRetrying"}
 
 
 def is_failed_call(error: BaseException) -> bool:
@@ -50,19 +45,33 @@ def is_failed_call(error: BaseException) -> bool:
     return False
 
 
-def handles_failed_calls(functions: Iterable[types.FunctionType], sources: Sources) -> bool:
-    """Returns true if some functions, or the code around them, can catch a call that fails."""
+def handles_failed_calls(inspection: Inspection, has_replay: bool) -> bool:
+    """Returns true if the code that handlers can reach may react to a call that fails."""
+    # The code of packages is not read, and clients such as redis-py try again by default.
+    if has_replay and inspection.uses_packages:
+        return True
+    if any(_is_other_name_of_error(name, value) for name, value in inspection.named):
+        return True
+
     first_lines: dict[str, set[int]] = {}
-    for function in functions:
+    for function in inspection.functions:
         code = function.__code__
         first_lines.setdefault(code.co_filename, set()).add(code.co_firstlineno)
 
     for file, lines in sorted(first_lines.items()):
         # A file without source gets no proof, so it needs no test of an assumption.
-        source = sources.of_file(file)
+        source = inspection.sources.of_file(file)
         if source and _has_handler(list(_used_nodes(source.tree, lines))):
             return True
     return False
+
+
+def _is_other_name_of_error(name: str, value: object) -> bool:
+    """Returns true for a variable such as `TRANSIENT`, which may come from an unread file."""
+    if isinstance(value, tuple | list | set | frozenset):
+        return any(_is_other_name_of_error("", member) for member in value)
+    is_class = isinstance(value, type) and value.__name__ != name
+    return is_class and any(value in type(error).__mro__[:-1] for error in (REFUSED, RESET))
 
 
 def _used_nodes(tree: ast.AST, first_lines: set[int]) -> Iterator[ast.AST]:
@@ -107,9 +116,25 @@ def _can_catch(node: ast.AST) -> bool:
             return True
         case ast.keyword("return_exceptions", value):
             return not (isinstance(value, ast.Constant) and not value.value)
-        case ast.Call(keywords=keywords) if last_name(node) in _RETRIES:
-            return all(keyword.arg != "retry" for keyword in keywords)
-        case ast.AsyncFunctionDef(decorator_list=decorators):
-            plain = [decorator for decorator in decorators if not isinstance(decorator, ast.Call)]
-            return any(last_name(decorator) in _RETRIES for decorator in plain)
+
+        # These run after a success too, so they are handlers only if they can tell the two apart.
+        case ast.Try(finalbody=statements):
+            parts = (part for statement in statements for part in ast.walk(statement))
+            return any(isinstance(part, ast.If | ast.IfExp | ast.Return) for part in parts)
+        case ast.FunctionDef("__exit__") | ast.AsyncFunctionDef("__aexit__"):
+            return _heeds_exception(node)
+    return False
+
+
+def _heeds_exception(method: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
+    """Returns true if an `__exit__` reads its exception, or may suppress that."""
+    parameters = [part.arg for part in ast.walk(method.args) if isinstance(part, ast.arg)][1:]
+    for node in ast.walk(method):
+        match node:
+            case ast.Name(name) if name in parameters:
+                return True
+            case ast.Return(ast.Constant(False | None) | None):
+                continue
+            case ast.Return():
+                return True
     return False

@@ -19,6 +19,7 @@ import asyncio
 import builtins
 import collections
 import contextlib
+import contextvars
 import copy
 import datetime
 import dis
@@ -38,7 +39,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable, code_around_class
-from ._channels import USES_CHANNEL, is_stream_of_channel
+from ._channels import USES_CHANNEL, is_stream_of_channel, is_writable_file
 from ._errors import TEST_TOOLS, NeedsReplay, Place, ProtocolError, is_library
 from ._identity import lines_that_compare_processes
 from ._imported_values import Drawn, Imports
@@ -250,6 +251,8 @@ class Inspection:
         self.fields: list[tuple[str, Any]] = []
         #: The name and the value of each member of a module that code can get as a whole.
         self.module_members: list[tuple[str, Any]] = []
+        #: The name and the value of each global, class attribute and function that code can reach.
+        self.named: list[tuple[str, Any]] = []
         #: The user's functions that are an `async def`.
         self.coroutines: list[Any] = []
         #: The user's functions with a cache, such as `functools.cache`, that replayed code uses.
@@ -281,8 +284,8 @@ class Inspection:
         #: The addresses of the classes, of the globals of modules, and of the objects with slots
         #: that those lists are about.
         self._watched: set[int] = set()
-        #: The name and the value of each global, class attribute and function that code can reach.
-        self._named: list[tuple[str, Any]] = []
+        #: The user's modules within those that are visited as a whole, with their names there.
+        self._inner_modules: list[tuple[str, types.ModuleType, Use]] = []
         #: The objects by address. They are kept, so that no address is used again.
         self._visited: dict[int, Any] = {}
         #: The classes whose members have been visited.
@@ -377,7 +380,7 @@ class Inspection:
 
     def drawn_at_import(self) -> list[Drawn]:
         """Returns the variables that code can reach, and whose values an import has drawn."""
-        return self._imported.drawn_among(self._named)
+        return self._imported.drawn_among(self.named)
 
     def files_that_may_draw(self) -> list[str]:
         """Returns the files of the user's code whose import may have drawn an id or a time."""
@@ -434,12 +437,24 @@ class Inspection:
 
     def _visit_all(self, root: Any, use: Use) -> None:
         """Visits all that an object leads to, depth first. Python's stack would be too small."""
-        stack = [self._visit(root, use)]
+        stack = [self._visit_inner_modules(), self._visit(root, use)]
         while stack:
             if part := next(stack[-1], None):
                 stack.append(self._visit(*part))
             else:
                 stack.pop()
+
+    def _visit_inner_modules(self) -> _Parts:
+        """Visits each module within a module whose name is an attribute in some of the code.
+
+        To visit all of them would take in each module that any other imports.
+        """
+        while waiting := [
+            (module, use)
+            for name, module, use in self._inner_modules
+            if name in self.attributes and id(module) not in self._visited
+        ]:
+            yield from waiting
 
     def _visit(self, thing: Any, use: Use) -> _Parts:
         """Examines an object that a handler can reach, once, and yields all that it refers to."""
@@ -521,6 +536,11 @@ class Inspection:
             if isinstance(thing, functools.partial | functools.partialmethod):
                 yield tuple(thing.keywords.values()), use
 
+        elif cls is contextvars.ContextVar:
+            # All processes share its default, which is what an empty context gives.
+            with contextlib.suppress(LookupError):
+                yield contextvars.Context().run(thing.get), use
+
         elif thing is os.environ:
             # No step can change it, because a replay refuses that.
             return
@@ -555,7 +575,7 @@ class Inspection:
                 is_reserved = name.startswith(("__", "_quorate_")) or name in DECLARATIONS
                 is_data = not is_enum and not is_reserved
                 if is_data or isinstance(member, types.FunctionType):
-                    self._named.append((name, member))
+                    self.named.append((name, member))
                     place = self.attributes.get(name, [use.place])[0]
                     yield member, Use(use.function, f"{base.__name__}.{name}", place)
 
@@ -600,10 +620,7 @@ class Inspection:
         if "inspect" in modules:
             self.may_bypass_tracing = True
         for module in modules:
-            package = str(module).partition(".")[0]
-            is_of_python = package in sys.stdlib_module_names or package in (__package__, "None")
-            if not (is_of_python or package in TEST_TOOLS or self._is_own_module(str(module))):
-                self.uses_packages = True
+            self.uses_packages |= self._is_of_package(str(module))
             self.may_do_io |= _may_do_io(module)
 
             forbidden = _forbidden_module(module)
@@ -613,12 +630,21 @@ class Inspection:
                 message = f"{use.function or use.name} uses {forbidden.lstrip('_')}."
                 raise NeedsReplay(f"{message} {_MODULES[forbidden]}", use.place)
 
+    def _is_of_package(self, module: str) -> bool:
+        """Returns true unless a module is Python's, ours, a test tool's or the user's."""
+        package = module.partition(".")[0]
+        is_of_python = package in sys.stdlib_module_names or package in (__package__, "None")
+        return not (is_of_python or package in TEST_TOOLS or self._is_own_module(module))
+
     def _visit_function(self, function: types.FunctionType, use: Use) -> _Parts:
         """Visits what a function wraps. If it is the user's, visits its defaults and its code."""
         code = function.__code__
         name = function.__name__
         yield getattr(function, "__wrapped__", None), use
         if not self.is_own_function(function):
+            # The wrapper that a decorator makes has the `__module__` of what it wraps.
+            if hasattr(function, "__wrapped__"):
+                self.uses_packages |= self._is_of_package(str(function.__globals__.get("__name__")))
             return
 
         self.functions.append(function)
@@ -670,7 +696,7 @@ class Inspection:
                     thing = getattr(module, operand, None)
             if thing is not None and not _only_names_allowed_class(thing, listed[index + 1][0]):
                 kind = "outer variable" if is_outer else "global"
-                self._named.append((operand, thing))
+                self.named.append((operand, thing))
                 use = Use(name, f"the {kind} {operand}", place)
                 is_receiver = listed[index + 1][0].opname.endswith(("_ATTR", "_METHOD"))
                 yield from self._visit_use(thing, use, module, is_receiver)
@@ -740,9 +766,13 @@ class Inspection:
         self._watch_module(module, use)
 
         for key, thing in list(vars(module).items()):
-            if not key.startswith("__") and not isinstance(thing, types.ModuleType):
+            use_of_member = use._replace(name=f"{name}.{key}")
+            if isinstance(thing, types.ModuleType):
+                if self._is_own_module(thing.__name__):
+                    self._inner_modules.append((key, thing, use_of_member))
+            elif not key.startswith("__"):
                 self.module_members.append((key, thing))
-                yield thing, use._replace(name=f"{name}.{key}")
+                yield thing, use_of_member
 
     def _visit_siblings(self, function: types.FunctionType, use: Use) -> _Parts:
         """Visits the functions of a module whose code may look them up, as in `globals()[name]`."""
@@ -773,7 +803,7 @@ class Inspection:
 
 
 def _refuse_stream(thing: Any, use: Use) -> None:
-    """Refuses a stream over a socket or a pipe, and an object of Python that writes to one.
+    """Refuses a stream that leads to the outside, and an object of Python that writes to one.
 
     `print` and `csv` fill its buffer from C, where no profiler sees it.
     """
@@ -783,9 +813,11 @@ def _refuse_stream(thing: Any, use: Use) -> None:
     elif type(thing).__module__ == "_csv":
         streams = [getattr(part, "__self__", None) for part in gc.get_referents(thing)]
 
+    subject = f"Through {use.name}, this"
     if any(map(is_stream_of_channel, streams)):
-        subject = f"Through {use.name}, this"
         raise ProtocolError(outside_message(USES_CHANNEL, subject), use.place)
+    if any(map(is_writable_file, streams)):
+        raise ProtocolError(outside_message("changes a real file", subject), use.place)
 
 
 def _only_names_allowed_class(thing: Any, following: dis.Instruction) -> bool:

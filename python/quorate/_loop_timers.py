@@ -30,6 +30,9 @@ _KINDS = {
     "_release_waiter": "timeout",
 }
 
+#: A real loop rounds each wait up to a multiple of this, which is a millisecond.
+_WAIT_RESOLUTION_TICKS = 1000
+
 #: A longer delay, in seconds, counts as this one.
 _DELAY_MAX = 1e8
 
@@ -178,12 +181,23 @@ class Timers:
         # An idle loop usually runs all timers of one deadline in one turn. A search could reach
         # that run by overlaps, but their bound would soon leave it out.
         running = [other for other in self._timers if other.is_running]
-        equals = [other for other in running if _is_tie(other, timer) and not other.may_start_late]
+        equals = [other for other in running if self._may_share_turn(timer, other)]
+        equals.sort(key=lambda other: other.ticks)
         if not (equals and is_first and self._world.step.pick("any_of", (True, False))):
             equals = []
+        for other in equals:
+            timeline.add(Bound(other.set_at, timeline.now, -other.elapsed - other.ticks - 1))
 
         self._timers = [other for other in self._timers if other not in (*overdue, *equals)]
         return [fired.handle for fired in (*overdue, timer, *equals)]
+
+    def _may_share_turn(self, first: _Timer, second: _Timer) -> bool:
+        """Returns true if an idle loop that wakes for one timer may find another one due too."""
+        if not (first.is_of_loop and second.is_of_loop) or second.may_start_late:
+            return False
+        # The engines' clock would not have reached a later deadline.
+        slack = 1 if self._world.has_engine_clock else _WAIT_RESOLUTION_TICKS
+        return first.set_at == second.set_at and 0 <= second.ticks - first.ticks < slack
 
     def _is_due_before(self, first: _Timer, second: _Timer) -> bool:
         """Returns true if one timer of `asyncio` surely has an earlier deadline than another."""

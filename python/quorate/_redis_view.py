@@ -47,6 +47,7 @@ class RedisView:
                     self._watch_expiry(database)
             elif issubclass(type(thing), fakeredis.FakeRedis):
                 self._watch_selection(thing)
+                self._watch_times_to_live(thing)
 
     def _watch_expiry(self, database: Any) -> None:
         """Lets the `Expiries` decide on each key whose time has not come by the latest event."""
@@ -72,6 +73,17 @@ class RedisView:
                 database.get(key)
 
         database.expired, database.remove_expired = expired, remove_expired
+
+    def _watch_times_to_live(self, client: Any) -> None:
+        """Lets a key that is still there have either all of its time left, or none."""
+
+        def time_left(reply: int, **_: Any) -> int:
+            # A negative reply says that the key is missing, or that it never expires.
+            is_over = reply > 0 and self._expiries.has_expired("a part of a key's time to live")
+            return 0 if is_over else reply
+
+        for command in "TTL", "PTTL":
+            client.set_response_callback(command, time_left)
 
     def _watch_selection(self, client: Any) -> None:
         """Refuses a command before any SELECT, if another database than the client's has keys."""

@@ -158,6 +158,14 @@ class Source:
         statement = self._statements.get((code.co_firstlineno, code.co_name))
         return statement if isinstance(statement, Definition) else None
 
+    @functools.cached_property
+    def _lambdas(self) -> list[ast.Lambda]:
+        return [node for node in ast.walk(self.tree) if isinstance(node, ast.Lambda)]
+
+    def lambdas_at(self, line: int) -> list[ast.Lambda]:
+        """Returns the lambdas that begin in a line."""
+        return [node for node in self._lambdas if node.lineno == line]
+
     def class_named(self, qualified_name: str) -> ast.ClassDef | None:
         """Returns the last statement that defines a class with some `__qualname__`."""
         found: list[ast.AST] = [self.tree]

@@ -15,6 +15,13 @@ def implies(a, b):
     return (not a
         or b)
 def is_fine(): return False
+def require(condition, message="wrong"):
+    if not condition: raise AssertionError(message)
+def require_all(conditions): assert conditions and all(conditions)
+def early(ps):
+    if not ps: return True
+    return (p.x == 0 for p in ps)
+lazy = lambda ps: (p.x == 0 for p in ps)
 class Note(typing.NamedTuple):
     is_safe_note: bool
 class Refused(TypeError): pass
@@ -26,6 +33,8 @@ class Client(q.Protocol, n=1, f=0):
     links, store, x, acked = "reliable", q.role(Store), 0, False
     def is_safe(self): return self.x == 0
     def zeros(self): return (it == 0 for it in [self.x])
+    @property
+    def is_zero(self): return (x == 0 for x in [self.x])
     def find(self):
         if self.x: return (self.x, 0)
     async def on_input(self):
@@ -62,6 +71,11 @@ def assert_refused(write, words, **parts):
         ("if not self.is_safe: return False  # here\nreturn True", "not called"),
         ("ok = (p.x == 0 for p in processes)\nassert ok  # here", "generator"),
         ("assert self.zeros()  # here", "generator"),
+        ("assert self.is_zero  # here", "generator"),
+        ("require(p.x == 0 for p in processes)  # here", "generator"),
+        ("assert early(processes)  # here", "generator"),
+        ("assert lazy(processes)  # here", "generator"),
+        ("def same(): return (p.x == 0 for p in processes)\nassert same()  # here", "generator"),
         ("assert self.x == 'a' or 'b'  # here", "string"),
     ],
 )
@@ -78,6 +92,8 @@ def test_an_assertion_of_a_handler_that_is_always_true_is_refused(write):
     "predicate",
     [
         "assert [p for p in processes if p.x < 2]",
+        "require_all(p.x < 2 for p in processes)",
+        "assert all(lazy(processes)) or self.x == 1",
         "assert (self.find() or (0, 0)) < (2, 0)",
         "return bool(self.find()) == bool(self.x)",
         "assert Note(self.x < 2).is_safe_note",

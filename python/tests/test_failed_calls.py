@@ -197,6 +197,35 @@ HANDLERS = {
             await asyncio.wait([task])
             if task.exception(): await bank.charge()
     """,
+    "imported errors": """
+        from transient_errors import TRANSIENT
+
+        async def pay(bank):
+            try: await bank.charge()
+            except TRANSIENT: await bank.charge()
+    """,
+    "finally": """
+        async def pay(bank):
+            is_paid = False
+            try: is_paid = await bank.charge() is None
+            finally:
+                if not is_paid: await bank.charge()
+    """,
+    "exit": """
+        class Attempt:
+            async def __aenter__(self): return self
+            async def __aexit__(self, *error): return True
+
+        async def pay(bank):
+            async with Attempt(): return await bank.charge()
+            await bank.charge()
+    """,
+    "package": """
+        from tenacity import retry as again, retry_if_not_exception_type as unless
+
+        @again(retry=unless(ValueError), stop=tenacity.stop_after_attempt(2))
+        async def pay(bank): await bank.charge()
+    """,
     "tenacity": """
         @tenacity.retry(stop=tenacity.stop_after_attempt(2), reraise=True)
         async def pay(bank): await bank.charge()
@@ -212,7 +241,9 @@ if sys.version_info >= (3, 11):
 
 
 @pytest.mark.parametrize("name", HANDLERS)
-def test_a_handler_is_recognised_however_it_is_written(name, tmp_path):
+def test_a_handler_is_recognised_however_it_is_written(name, tmp_path, monkeypatch):
+    (tmp_path / "transient_errors.py").write_text("TRANSIENT = (ConnectionError, TimeoutError)")
+    monkeypatch.syspath_prepend(tmp_path)
     file = tmp_path / "shop.py"
     file.write_text(SHOP + textwrap.dedent(HANDLERS[name]))
     assert "only if no call fails" in str(q.check(load(str(file), "Shop")))

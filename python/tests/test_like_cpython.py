@@ -440,3 +440,22 @@ def test_a_loop_that_waits_is_refused_if_real_processes_differ_in_its_order(orde
             q.check(Transfer)
     else:
         assert q.check(Transfer).proved
+
+
+@pytest.mark.parametrize(("limit", "outcome"), [(0.0105, "violated"), (0.0125, "proved")])
+def test_deadlines_within_a_millisecond_may_be_due_in_one_turn(limit, outcome):
+    class Hurried(q.Protocol, n=1, f=0):
+        is_late = False
+
+        async def on_input(self):
+            timer = asyncio.get_running_loop().call_later(limit, self.give_up)
+            await asyncio.sleep(0.0101)
+            timer.cancel()
+
+        def give_up(self):
+            self.is_late = True
+
+        def invariant_is_in_time(self):
+            return not self.is_late
+
+    assert q.check(Hurried).outcome == outcome

@@ -456,3 +456,16 @@ def test_checked_code_leaves_nothing_to_run_at_the_exit(line, write):
     done = subprocess.run([sys.executable, file], capture_output=True, text=True)
     expected = ["finaliser of the test", "handler of the test", "proved"]
     assert sorted(done.stdout.splitlines()) == expected, done
+
+
+def test_a_file_that_was_opened_before_the_check_stays_unchanged(tmp_path):
+    path = tmp_path / "audit.log"
+    with path.open("a") as log:
+
+        class Auditing(q.Protocol, n=1, f=0):
+            def on_input(self):
+                print("request", file=log, flush=True)
+
+        with pytest.raises(q.ProtocolError, match="variable log, this changes a real file"):
+            q.check(Auditing)
+    assert path.read_text() == ""

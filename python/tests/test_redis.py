@@ -210,6 +210,20 @@ def test_an_invariant_that_needs_a_key_not_to_expire_is_refused(design, read):
         q.check(Trusting)
 
 
+def test_an_invariant_may_ask_whether_a_key_expires_but_not_when():
+    class Expiring(BareHolder):
+        def invariant_expires(self, server):
+            assert not self.holds or server.ttl("lock") != -1
+
+    class Lasting(BareHolder):
+        def invariant_lasts(self, server):
+            assert not self.holds or not 0 <= server.pttl("lock") < 5
+
+    assert q.check(Expiring).outcome == "proved"
+    with pytest.raises(q.ProtocolError, match="time to live has expired"):
+        q.check(Lasting)
+
+
 def test_a_key_that_will_expire_is_no_deadlock():
     class Ending(Holder):
         @staticmethod

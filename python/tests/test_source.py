@@ -395,6 +395,20 @@ def test_a_helper_is_read_if_an_invariant_imports_it_from_a_package(line, save, 
     assert "is a generator" in answer(importlib.import_module("saved_app.design").Election)
 
 
+def test_the_state_of_a_module_within_a_passed_module_is_seen(save):
+    inner = save("owners = set()")
+    outer = save(f"import {inner.stem} as registry")
+    top = f"import {outer.stem}\ndef claim(app): return app.registry.owners.add(0)\n"
+    design = RIGHT.replace("self.me == 0", f"bool(claim({outer.stem}))")
+    assert ".owners, which all processes share" in answer(imported(save(top + design)).Election)
+
+
+def test_the_default_of_a_context_variable_is_shared(save):
+    top = "import contextvars\nSEEN = contextvars.ContextVar('seen', default=set())\n"
+    design = RIGHT.replace("self.me == 0", "bool(SEEN.get().add(0))")
+    assert "SEEN, which all processes share" in answer(imported(save(top + design)).Election)
+
+
 def test_the_command_shows_a_counterexample_but_no_proof_without_a_helper(save):
     def file(source):
         return save(f"exec({HELPER!r})\n" + source.replace("p.me == 0", "is_first(p)"))
