@@ -253,5 +253,7 @@ def test_a_checkpoint_of_an_earlier_engine_is_done_anew(tmp_path):
 
     printed = quorate(*command, "--budget", "0s", cwd=tmp_path).stdout
     assert "An earlier version of the engines has saved jobs.checkpoint" in printed
-    printed = quorate(*command, cwd=tmp_path).stdout
-    assert printed.startswith("proved within bounds") and "was resumed" in printed
+
+    # That has replaced the file by one of this engine.
+    assert "was resumed" in quorate(*command, "--budget", "0s", cwd=tmp_path).stdout
+    assert quorate(*command, cwd=tmp_path).stdout.startswith("violated: some-job-is-left")

@@ -109,8 +109,9 @@ pub(crate) struct SimulatedProcess<P: Protocol> {
     pub(crate) has_booted: bool,
     /// When its first boot has ended, in a run that follows a schedule.
     pub(crate) first_boot_end: Option<u64>,
-    /// For each strongly fair action, the last times at which it became enabled and was taken.
-    pub(crate) strong_actions: BTreeMap<P::Timer, (u64, Option<u64>)>,
+    /// For each strongly fair action, the last times at which a step has left it enabled, and at
+    /// which it was taken.
+    pub(crate) strong_actions: BTreeMap<P::Timer, (Option<u64>, Option<u64>)>,
 }
 
 impl<P: Protocol> SimulatedProcess<P> {
@@ -130,6 +131,16 @@ impl<P: Protocol> SimulatedProcess<P> {
             has_booted: false,
             first_boot_end: None,
             strong_actions: BTreeMap::new(),
+        }
+    }
+
+    /// Notes the strongly fair actions that are enabled after a step. One that is enabled only
+    /// between two handlers of a step could never be taken.
+    fn note_enabled_actions(&mut self, now: u64) {
+        for (action, (enabled, _)) in &mut self.strong_actions {
+            if self.timers.iter().any(|(running, ..)| running == action) {
+                *enabled = Some(now);
+            }
         }
     }
 }
@@ -415,6 +426,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
             self.outcome.events += 1;
             event = HandlerEvent::Message(self.identity(who), message);
         }
+        self.nodes[who.index()].note_enabled_actions(self.now);
         if self.setup.bounds.is_some() {
             let round = self.nodes[who.index()].host.state().map_or(0, engine::round_of);
             self.used.round = self.used.round.max(round);

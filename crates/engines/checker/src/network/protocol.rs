@@ -536,6 +536,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
                 tosses.clone(),
                 *fired_rules,
                 details.draws.clone(),
+                details.idleness,
                 // In a proof for all ballots, outcomes with the same result may still need
                 // different owners of the current ballot, or write different variables of another
                 // part.

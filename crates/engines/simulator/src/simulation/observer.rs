@@ -241,10 +241,10 @@ impl<P: Protocol> Simulation<'_, P> {
         is_idle((group, self.setup.config, self.setup.mutation), &states, pending)
     }
 
-    /// Returns true if a strongly fair action has become enabled since a time, and was not taken.
+    /// Returns true if a strongly fair action has been enabled since a time, and was not taken.
     fn starves_an_action(&self, since: u64) -> bool {
         let mut all = self.nodes.iter().flat_map(|node| node.strong_actions.values());
-        all.any(|(enabled, taken)| *enabled >= since && *taken < Some(since))
+        all.any(|(enabled, taken)| *enabled >= Some(since) && *taken < Some(since))
     }
 
     /// Completes the run's summary at its end. `quiescent` is true if no event was left or the run

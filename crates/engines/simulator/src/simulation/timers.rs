@@ -110,7 +110,7 @@ fn set_timer<P: Protocol>(
             },
         });
         if P::as_action(&timer).is_some_and(|action| action.fairness == Fairness::Strong) {
-            node.strong_actions.entry(timer.clone()).or_default().0 = now;
+            node.strong_actions.entry(timer.clone()).or_default();
         }
         let due = now.saturating_add(ticks);
         node.timers.push((timer.clone(), due, *generation));

@@ -37,7 +37,7 @@ use crate::inputs_and_results::StopReason;
 use crate::network::global_state_encoding::{ProcessMasks, members};
 use crate::network::graph_search_limits::GraphSearchLimits;
 use crate::network::model::step::{Step, StepKind};
-use crate::network::model::transition::{LOSABLE, LivenessStatus, RunStatus};
+use crate::network::model::transition::{Idleness, LOSABLE, LivenessStatus, RunStatus};
 use crate::network::model::transition_table::TransitionEffects;
 use crate::network::question::fairness::Fairness;
 use crate::network::question::scope::Durations;
@@ -421,15 +421,37 @@ impl<'g, 's> FairCycleFinder<'g, 's> {
     /// renewed.
     fn add_step(&mut self, summary: &mut FairnessSummary, edge: SccEdge) {
         let SccEdge { from, step, .. } = edge;
-        if matches!(step.kind, StepKind::Deliver | StepKind::Timer | StepKind::Request) {
+        let takes_token =
+            matches!(step.kind, StepKind::Deliver | StepKind::Timer | StepKind::Request);
+        if takes_token && !self.is_idle(from, step) {
             summary.done.insert(Duty::Take(step.event));
         }
+
         if step.kind.is_local() {
             let effects = self.effects(from, step);
-            summary.renewed.extend(&effects.details.timers_set);
             summary.done.extend(effects.sends.iter().copied().map(Duty::Send));
+            let mut renewed = effects.details.timers_set.clone();
+
+            // An action is enabled in states. That a step disables it for a moment, or sets its
+            // timer again after doing nothing, does not end its wait.
+            if takes_token {
+                let local_state = self.graph.state(from).local_states()[usize::from(step.process)];
+                let actions = &self.expander.tables.state_info(local_state).actions;
+                renewed.retain(|timer| actions.iter().all(|action| action.id != *timer));
+            }
+            summary.renewed.extend(renewed);
         }
         summary.due.extend(self.duties_of(edge));
+    }
+
+    /// Returns true for a step of a fair action that does not count as taking it.
+    fn is_idle(&mut self, from: u32, step: Step) -> bool {
+        match self.effects(from, step).details.idleness {
+            None => false,
+            Some(Idleness::ByAdversary) => true,
+            // A coin that may fall the same way for ever can make every attempt fail.
+            Some(Idleness::ByChance) => self.fairness.probabilistic,
+        }
     }
 
     /// Returns what fair loss demands of a run that takes this step infinitely often.

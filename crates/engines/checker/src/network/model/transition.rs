@@ -80,6 +80,15 @@ pub(crate) struct TransitionChoices {
     pub(crate) has_outputs: bool,
     /// The footprint of the whole step, if the search asks for that.
     pub(crate) footprint: Footprint,
+    /// Why a fair action has done nothing in this step, if it could have done something.
+    pub(crate) idleness: Option<Idleness>,
+}
+
+/// The kind of choice that has left a step without any effect.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) enum Idleness {
+    ByChance,
+    ByAdversary,
 }
 
 /// The point at which a crash interrupts a step. A step consists of one handler plus one for each

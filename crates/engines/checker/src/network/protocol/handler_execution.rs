@@ -16,7 +16,7 @@ use super::{
     RunningProcessState,
 };
 use crate::bit_flips::CorruptedRead;
-use crate::network::model::transition::{LocalTransition, TransitionChoices};
+use crate::network::model::transition::{Idleness, LocalTransition, TransitionChoices};
 
 /// The maximum number of outcomes enumerated for one event, and of Byzantine messages for one
 /// receiver state.
@@ -124,22 +124,20 @@ impl<P: Protocol> StepExecution<P> {
     }
 }
 
-/// Drops the executions of a fair action in which the adversary makes it do nothing, although it
-/// could do something. They would count as taking the action, which in TLA+ they do not. No state
-/// is lost, because each leads back to the state `before`.
-fn drop_idle_choices<P: Protocol>(
-    executions: &mut Vec<(StepExecution<P>, TransitionChoices)>,
+/// Marks the executions of a fair action that do nothing, although another one does something. As
+/// in TLA+, those do not count as taking the action. They stay, because the adversary may still
+/// pick them for ever if the action is taken in some other way.
+fn mark_idle_executions<P: Protocol>(
+    executions: &mut [(StepExecution<P>, TransitionChoices)],
     before: &RunningProcessState<P>,
 ) {
     let is_idle = |execution: &StepExecution<P>| {
+        // Any further handler is for a message that the action has sent to its own process.
+        let [handler] = &execution.handlers[..] else { return false };
         // An action that stays enabled sets its own timer again.
-        let is_silent = |handler: &HandlerEffects<P>| {
-            let mut timers = handler.timers_set.iter();
-            handler.sends.is_empty()
-                && handler.outputs.is_empty()
-                && timers.all(|timer| P::as_action(timer).is_some())
-        };
-        execution.after == *before && execution.handlers.iter().all(is_silent)
+        let sets_timer = handler.timers_set.iter().any(|timer| P::as_action(timer).is_none());
+        let is_silent = handler.sends.is_empty() && handler.outputs.is_empty() && !sets_timer;
+        is_silent && execution.after == *before
     };
     let mut effective = Vec::new();
     for (index, (execution, _)) in executions.iter().enumerate() {
@@ -148,21 +146,21 @@ fn drop_idle_choices<P: Protocol>(
         }
     }
 
-    let mut index = 0;
-    executions.retain(|(execution, _)| {
+    for (index, (execution, details)) in executions.iter_mut().enumerate() {
         // Executions are sorted by their draws, so a neighbour shares the longest prefix with it.
         let next = effective.partition_point(|(position, _)| *position < index);
-        index += 1;
         let neighbours = effective[next.saturating_sub(1)..].iter().take(2);
         let shared =
             |draws: &[Draw]| execution.draws.iter().zip(draws).take_while(|(a, b)| a == b).count();
-        let Some(last_chance) = neighbours.map(|(_, draws)| shared(draws)).max() else {
-            return true;
-        };
 
-        // If chance has made the action idle, it has an effect in the end anyway.
-        execution.draws.get(last_chance).is_none_or(|draw| draw.is_random)
-    });
+        // The draw after that prefix has ruled out every effect. An effective execution is its own
+        // neighbour, and so has no such draw.
+        let last_chance = neighbours.map(|(_, draws)| shared(draws)).max();
+        let decisive = last_chance.and_then(|position| execution.draws.get(position));
+        debug_assert!(decisive.is_none() || is_idle(execution), "it would lose an effect");
+        details.idleness = decisive
+            .map(|draw| if draw.is_random { Idleness::ByChance } else { Idleness::ByAdversary });
+    }
 }
 
 /// Returns the lexicographically next sequence of random choices to try after these draws, or
@@ -232,7 +230,7 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
                         matches!(action.fairness, Fairness::Weak | Fairness::Strong)
                     })
                 {
-                    drop_idle_choices(&mut executions, up);
+                    mark_idle_executions(&mut executions, up);
                 }
                 let completed_step = |(execution, details)| {
                     self.completed_step(source, local_state, event, execution, details)
