@@ -891,6 +891,9 @@ fn notes_on_time(
     } else if expects_all && is_lock && !config.judged.progress {
         notes.push(Note::LockMayWedge);
     }
+    if expects_all && statistics.given_up_recoveries > 0 {
+        notes.push(Note::SilentHolders(statistics.given_up_recoveries));
+    }
 
     if asked.timing() == Timing::Synchronous && asked.task.is_check() && asked.clocks().is_none() {
         notes.push(Note::RunLength(runner.instance.plan_generator.recovery_ticks));

@@ -76,6 +76,9 @@ pub enum Note {
         it may be meant to."
     )]
     LockMayWedge,
+    #[display("Assumed: a former holder that sends nothing more has given up on purpose. In {}, \
+        nobody took a key again for that reason.", count(*_0, "run"))]
+    SilentHolders(u64),
     #[display("A Byzantine node is modelled as two copies of a correct one, so it can equivocate \
         but not forge.{}",
         if *are_too_many { " No protocol tolerates a third of Byzantine nodes here." } else { "" })]
@@ -601,6 +604,7 @@ impl Note {
             | Self::RunLength(_)
             | Self::LivenessLeftOut
             | Self::LockMayWedge
+            | Self::SilentHolders(_)
             | Self::LibraryTwins { .. }
             | Self::Twins
             | Self::UndeclaredLies { .. }

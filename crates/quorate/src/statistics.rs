@@ -47,6 +47,8 @@ pub struct Statistics {
     /// The number of runs in which a library was still stuck when they were cut off before their
     /// bound.
     pub cut_off_recoveries: u64,
+    /// The number of runs in which nobody took a key again, because former holders fell silent.
+    pub given_up_recoveries: u64,
     /// The number of runs with clocks that went on until a hold was over.
     pub outlasting_runs: u64,
     /// The rules that fired in some run: bit k stands for rule k.
@@ -191,6 +193,7 @@ impl Statistics {
             recoveries,
             unfinished_recoveries,
             cut_off_recoveries,
+            given_up_recoveries,
             outlasting_runs,
             fired_rules,
             usual_cost,
@@ -208,6 +211,7 @@ impl Statistics {
         self.recoveries[1] += recoveries[1];
         self.unfinished_recoveries += unfinished_recoveries;
         self.cut_off_recoveries += cut_off_recoveries;
+        self.given_up_recoveries += given_up_recoveries;
         self.outlasting_runs += outlasting_runs;
         self.fired_rules |= fired_rules;
 

@@ -145,3 +145,24 @@ fn a_server_restarts_twice_during_one_lease() {
 fn a_holder_is_also_attacked_after_many_renewals() {
     assert_two_holders(SAFETY, "election favours=80", "still holds it");
 }
+
+#[test]
+#[ignore = "needs python3"]
+fn a_last_request_of_a_holder_arrives_after_that_of_its_successor() {
+    assert_two_holders("", "extended_lease blind", "extend");
+    assert_clean(SAFETY, "extended_lease");
+}
+
+/// All nodes boot together, so no poll of the rival falls into the seconds of the overlap.
+#[test]
+#[ignore = "needs python3"]
+fn a_rival_asks_just_before_a_hold_ends() {
+    assert_two_holders("", "numbered_lease from-answer", "still holds it");
+    assert_clean(SAFETY, "numbered_lease");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_late_grant_reaches_the_next_life_of_its_client() {
+    assert_two_holders("", "numbered_lease renumbers", "restarts");
+}

@@ -131,3 +131,27 @@ fn a_client_that_could_restart_must_not_fall_silent() {
     let found = ask("check --guided 20 --require progress", "election dies");
     assert_answer(&found, 12, "violated: progress", "no node ever takes job again");
 }
+
+/// Nodes that waited for each other were taken for former holders that have given up.
+#[test]
+#[ignore = "needs python3"]
+fn a_silent_deadlock_is_stuck() {
+    let found = ask("check --guided 5 -f 0 --require progress", "permissions forgets");
+    assert_answer(&found, 12, "violated: progress", "no node ever takes job again");
+    assert_recovers("-f 0 --require progress", "permissions");
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_run_that_is_excused_for_silence_is_mentioned() {
+    let output = ask("check --guided 10 --require progress -n 2", "election quits");
+    assert_answer(&output, 0, "no-violation", "a former holder that sends nothing more");
+}
+
+/// No run waits for more than two days, so such a lease looked as if it never expired.
+#[test]
+#[ignore = "needs python3"]
+fn a_lease_of_three_days_is_not_stuck() {
+    let output = ask("check --guided 10 --require progress", "numbered_lease lease=259200");
+    assert_answer(&output, 20, "inconclusive", "still stuck");
+}

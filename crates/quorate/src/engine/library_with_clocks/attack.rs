@@ -8,7 +8,12 @@
 //! - The holder is cut off, so that it never hears that its key has gone to another node.
 //! - The nodes that have granted the key restart, and may have forgotten that. Some restart
 //!   again while they are still recovering.
-//! - The holder crashes, and may come back with what its disk says.
+//! - The holder crashes, and may come back with what its disk says, or just in time for a late grant
+//!   that was meant for its earlier life.
+//! - A rival asks just before the hold ends.
+//!
+//! A *straggler* is an attack of its own: the holder calls just before its hold ends, and that
+//! request arrives only when a rival has had its turn.
 //!
 //! Most attacks come early in a tenure. The others are on *old* tenures, since a library may treat
 //! a holder differently after many renewals.
@@ -113,6 +118,10 @@ impl Attacker {
             }
         }
 
+        if !is_old {
+            target.straggle(runs, dice)?;
+        }
+
         let work = if is_old { &mut self.old_work } else { &mut self.young_work };
         *work += runs.work() - work_before;
         Ok(())
@@ -184,10 +193,16 @@ impl Attacker {
         }
 
         // Only now is it known when the hold ends, and so when a rival has its best chance.
-        if runs.session().has_calls() && !attack.has_crashed && !ran.is_cut_off {
+        if !attack.has_crashed && !ran.is_cut_off {
             let end = attack.plan.end_time;
-            attack.add_rivals(runs, released_at.unwrap_or(end), dice);
-            ran = runs.run_until(&mut attack.plan, end)?;
+            if runs.session().has_calls() {
+                attack.add_rivals(runs, released_at.unwrap_or(end), dice);
+                ran = runs.run_until(&mut attack.plan, end)?;
+            } else if attack.is_cut_off && dice.random.chance(3) {
+                let expiry = attack.last_tenure(&ran).and_then(|tenure| tenure.expiry);
+                attack.shift_rival(runs, released_at.or(expiry).unwrap_or(end).min(end), dice);
+                ran = runs.run_until(&mut attack.plan, end)?;
+            }
         }
 
         // What the holder has sent meanwhile, or believes still, may harm its successor.
@@ -284,6 +299,11 @@ impl Target {
             has_crashed: false,
             restarted: ProcessSet::new(),
         };
+        if is_late && may_restart(runs, holder) && dice.random.chance(1) {
+            let lead = SETTLING_DELAYS * model.delay_ticks;
+            restart(&mut attack.plan, holder, deaf_from.saturating_sub(lead).max(silent_from), 1);
+            attack.ends_at += 1;
+        }
         let is_harmless = !is_late && !is_cut_off;
         if dice.random.chance(if is_harmless { 6 } else { 2 }) {
             attack.restart_grantors(runs, self.grantors(granted_at), dice);
@@ -293,6 +313,41 @@ impl Target {
         }
         attack.plan.sort();
         attack
+    }
+
+    /// Makes runs in which a last request of the holder straggles, if the library has calls.
+    fn straggle(&self, runs: &mut Runs<'_>, dice: &mut Dice<'_>) -> Result<(), End> {
+        let (holder, settling) = (self.tenure.holder, SETTLING_DELAYS * runs.model().delay_ticks);
+        let may_delay = runs.model().timing != Timing::Synchronous;
+        let Some(expiry) =
+            self.tenure.expiry.filter(|expiry| (settling..WAIT_MAX).contains(expiry))
+        else {
+            return Ok(());
+        };
+        if !runs.session().has_calls() || !may_delay || self.tenure.to.is_some() {
+            return Ok(());
+        }
+
+        // The lease of a server begins later than that of its client, and may have a margin.
+        let lag = if dice.random.chance(6) { settling } else { dice.below(dice.span / 10) };
+        let (called_at, rivals_at) = (expiry - dice.below(settling).max(1), expiry + lag);
+        let mut plan = self.plan.clone();
+        add_call(runs, &mut plan, holder, called_at);
+        for rival in runs.instance.group.others(holder) {
+            add_call(runs, &mut plan, rival, rivals_at);
+        }
+        runs.run_until(&mut plan, expiry)?;
+
+        let arrival = rivals_at + settling;
+        for message in messages(&runs.events_of(&plan)) {
+            if message.id.from == holder && message.sent_at >= called_at {
+                let outcome = MessageOutcome::Arrives(arrival - message.sent_at);
+                plan.message_outcomes.entry(message.id).or_insert(outcome);
+            }
+        }
+        let ran = runs.run_until(&mut plan, arrival + settling)?;
+        runs.count(&plan, &ran);
+        Ok(())
     }
 
     /// Draws a message that has given the key to the holder or may have renewed it. A quorum grants
@@ -478,6 +533,31 @@ impl Attack {
             if dice.random.chance(6) {
                 let rival = self.draw_rival(runs, dice);
                 add_call(runs, &mut self.plan, rival, at.max(self.begins_at));
+            }
+        }
+    }
+
+    /// Lets a rival ask just before the hold's `end`, in a library without calls. All nodes have
+    /// booted together, so its own polls may always miss that moment.
+    fn shift_rival(&mut self, runs: &Runs<'_>, end: u64, dice: &mut Dice<'_>) {
+        let settling = SETTLING_DELAYS * runs.model().delay_ticks;
+        let longest_lead = dice.random.pick(&[settling, dice.span / 10]);
+        let at = end.saturating_sub(settling + dice.below(longest_lead));
+        let rival = self.draw_rival(runs, dice);
+        if at <= self.ends_at {
+            return;
+        }
+
+        // Most nodes ask as soon as they boot. Otherwise a slow link must shift its last request.
+        if may_restart(runs, rival) && dice.random.chance(6) {
+            restart(&mut self.plan, rival, at, 1);
+        } else if runs.model().timing != Timing::Synchronous {
+            let mut sent = messages(&runs.events_of(&self.plan));
+            sent.retain(|message| message.id.from == rival && message.sent_at < at);
+            let last_sent_at = sent.last().map(|message| message.sent_at);
+            for message in sent.iter().filter(|message| Some(message.sent_at) == last_sent_at) {
+                let outcome = MessageOutcome::Arrives(at - message.sent_at);
+                self.plan.message_outcomes.entry(message.id).or_insert(outcome);
             }
         }
     }

@@ -20,20 +20,25 @@ use quorate_trace::EventKind;
 use super::attack::{Attacker, crash, heal, may_restart, may_stay_down, restart};
 use super::dice::{Dice, Scales};
 use super::disturbance::{calm_plan, disturb, faulty_plan};
-use super::runs::{End, Ran, Runs, messages};
+use super::runs::{End, Message, Ran, Runs, WAIT_MAX, messages};
 
 /// The least bound on the delay of a message, in ticks. Delays must still differ enough to break a
 /// tie between two nodes.
 const DELAY_TICKS_MIN: u64 = 100;
+
+/// The delays of a message within which a node that has given up may still release its key.
+const FAREWELL_DELAYS: u64 = 5;
 
 /// How a run ends after its faults.
 enum Ending {
     Recovers,
     /// No liveness is due, as without a majority.
     Excused,
+    /// Nobody takes a key again, but the nodes that are needed may have fallen silent on purpose.
+    GivenUp,
     /// The liveness requirement with this index is not met within the patience.
     Stuck(usize),
-    /// The run has too many events to last that long.
+    /// The run cannot last that long: it has too many events, or would take more than two days.
     CutOff {
         is_stuck: bool,
     },
@@ -55,6 +60,7 @@ pub(super) fn search(runs: &mut Runs<'_>, random: &mut Random) -> Result<(), End
         match ending {
             Ending::Recovers => statistics.recoveries[usize::from(!plan.failing().is_empty())] += 1,
             Ending::Excused => {}
+            Ending::GivenUp => statistics.given_up_recoveries += 1,
             Ending::CutOff { is_stuck: true } => statistics.cut_off_recoveries += 1,
             Ending::CutOff { is_stuck: false } => statistics.unfinished_recoveries += 1,
             Ending::Stuck(index) => {
@@ -181,9 +187,7 @@ impl Recovery<'_, '_, '_> {
             exited.retain(|who| facts.has_exited(*who) && may_restart(self.runs, *who));
             exited.retain(|who| !plan.failing().contains(*who));
             if exited.iter().all(|who| restarted.contains(*who)) {
-                if !self.can_do_without(&plan, &self.absent_nodes(&plan, &facts))? {
-                    ending = Ending::Excused;
-                }
+                ending = self.excuse(&plan, &facts)?.unwrap_or(ending);
                 break;
             }
 
@@ -254,6 +258,9 @@ impl Recovery<'_, '_, '_> {
             // An earlier fault may show late, so the group must be well twice in a row.
             let ending = match pending {
                 _ if is_cut_off => Ending::CutOff { is_stuck: pending.is_some() },
+                Some(_) if is_last && !was_met && patience >= WAIT_MAX => {
+                    Ending::CutOff { is_stuck: true }
+                }
                 Some(index) if is_last && !was_met => Ending::Stuck(index),
                 None if was_met || is_last => {
                     if can_progress {
@@ -306,29 +313,28 @@ impl Recovery<'_, '_, '_> {
         plan.sort();
     }
 
-    /// Returns the nodes that cannot be expected to take a key at the end of a stuck run. Beside
-    /// those that are down, they are the nodes that have given up and cannot restart. Those have
-    /// stopped on purpose, or are former holders that have fallen silent: a candidate of
-    /// Kubernetes, for example, returns to its caller once it has lost its lease.
+    /// Returns how a run of a stuck lock ends if it lacks some node that even a fresh group needs.
     ///
     /// A node that can restart has no such excuse. If it stays up and silent, no supervisor helps.
-    fn absent_nodes(&self, plan: &RunPlan, facts: &Facts) -> ProcessSet {
-        let mut active = ProcessSet::new();
-        for message in messages(&self.runs.events_of(plan)) {
-            if message.sent_at >= plan.gst.midpoint(plan.end_time) {
-                active.insert(message.id.from);
-            }
-        }
+    fn excuse(&mut self, plan: &RunPlan, facts: &Facts) -> Result<Option<Ending>, End> {
+        let mut lasting = self.runs.nodes();
+        lasting.retain(|who| !may_restart(self.runs, *who));
 
         let mut absent = plan.failing();
-        for who in self.runs.nodes() {
-            let has_held = facts.tenures().iter().any(|tenure| tenure.holder == who);
-            let has_given_up = facts.has_exited(who) || (has_held && !active.contains(who));
-            if has_given_up && !may_restart(self.runs, who) {
-                absent.insert(who);
-            }
+        for who in lasting.iter().filter(|who| facts.has_exited(**who)) {
+            absent.insert(*who);
         }
-        absent
+        if !self.can_do_without(plan, &absent)? {
+            return Ok(Some(Ending::Excused));
+        }
+
+        let messages = messages(&self.runs.events_of(plan));
+        lasting.retain(|who| !absent.contains(*who) && has_given_up(*who, plan, facts, &messages));
+        for who in &lasting {
+            absent.insert(*who);
+        }
+        let is_excused = !lasting.is_empty() && !self.can_do_without(plan, &absent)?;
+        Ok(is_excused.then_some(Ending::GivenUp))
     }
 
     /// Returns true if a node takes a key in a run without faults, in which the `absent` nodes have
@@ -383,6 +389,23 @@ impl Recovery<'_, '_, '_> {
         }
         Ok(stuck)
     }
+}
+
+/// Returns true for a node that has sent nothing since its last tenure. A candidate of Kubernetes,
+/// for example, returns to its caller once it has lost its lease. A node that has asked again and
+/// is silent now has not given up, but waits.
+fn has_given_up(who: Process, plan: &RunPlan, facts: &Facts, messages: &[Message]) -> bool {
+    let last_tenure = facts.tenures().iter().rfind(|tenure| tenure.holder == who);
+    let Some(mut ended_at) = last_tenure.and_then(|tenure| tenure.to) else { return false };
+
+    // Its attempts to release the key may go on for as long as they time out.
+    let is_crash = |fault: &FaultEvent| matches!(fault, FaultEvent::Crash { .. });
+    let has_only_crashes = plan.fault_events.iter().all(|(_, fault)| is_crash(fault));
+    if !has_only_crashes || !plan.message_outcomes.is_empty() {
+        ended_at = ended_at.max(plan.gst);
+    }
+    let silent_from = ended_at + FAREWELL_DELAYS * plan.link_model.delay_ticks.1;
+    messages.iter().all(|message| message.id.from != who || message.sent_at <= silent_from)
 }
 
 /// The ways to simplify the faults of a stuck run. Each attempt lasts the whole patience, so they
