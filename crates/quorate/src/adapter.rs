@@ -891,7 +891,7 @@ fn notes_on_time(
     } else if expects_all && is_lock && !config.judged.progress {
         notes.push(Note::LockMayWedge);
     }
-    if expects_all && statistics.given_up_recoveries > 0 {
+    if statistics.given_up_recoveries > 0 {
         notes.push(Note::SilentHolders(statistics.given_up_recoveries));
     }
 

@@ -273,8 +273,9 @@ pub(crate) enum OpenReason {
     )]
     NoLastingCrash,
     #[display(
-        "the cluster was still stuck when a run had too many events to go on, so it may only be \
-        slow: slow its fastest timers down, or give it less time, as with --set recovery=10"
+        "the cluster was still stuck when a run had too many events or days to go on, so it may \
+        only be slow: bring its fastest and its slowest timers closer together, or give it less \
+        time, as with --set recovery=10"
     )]
     StuckWhenCutOff,
     #[display(
