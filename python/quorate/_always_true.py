@@ -41,6 +41,7 @@ _HELPERS_MAX = 100
 
 _QUANTIFY = "Write all(...) or any(...) around it."
 _GENERATOR = f"is a generator, which is always true. {_QUANTIFY}"
+_COROUTINE = "is a coroutine, which is always true. A predicate can call only a plain def."
 _UNCALLED = "is a function that is not called, so it is always true. Write (...) after it."
 
 
@@ -289,6 +290,10 @@ class Conditions:
                 if len(getters) == 1:
                     return self._lint.reason_of_result(next(iter(getters)), wanted)
 
+            case ast.Compare(left, [ast.NotEq()], [ast.Constant(value)]) if value is not None:
+                if self._functions(left):
+                    return f"compares {ast.unparse(left)}, which {_UNCALLED}"
+
             case ast.BoolOp(ast.Or(), operands):
                 return self._reason(operands[-1], wanted, seen)
             case ast.BoolOp(_, operands) if self._functions(operands[-1]):
@@ -307,6 +312,8 @@ class Conditions:
         """Does what `_reason` does for the result of this function."""
         if inspect.isgeneratorfunction(self._function):
             return _GENERATOR
+        if inspect.iscoroutinefunction(self._function):
+            return _COROUTINE
         if not self._definition:
             return None
 

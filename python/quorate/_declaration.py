@@ -163,8 +163,8 @@ class Declaration:
         self._read_defaults()
         self._read_switches()
         self._read_clocks()
-        self._read_assumptions()
         self._read_failed_calls()
+        self._read_assumptions()
         self._read_delay()
         self._read_replay_settings()
         if not self.is_graded:
@@ -420,10 +420,12 @@ class Declaration:
             raise ProtocolError(f"{message} Remove it.", place)
 
     def _read_failed_calls(self) -> None:
-        """Finds out whether the code expects a call of a service to fail."""
+        """Lets the calls of services fail, and finds out whether the code expects that."""
         #: The replies by which a call can fail. `failed_calls.rs` fills in its number and method.
         self.failed_replies: list[_core.Frozen] = []
-        if self.has_services and handles_failed_calls(self.inspection, self.has_replay):
+        self._handles_failed_calls = False
+        if self.has_services:
+            self._handles_failed_calls = handles_failed_calls(self.inspection, self.has_replay)
             for error in REFUSED, RESET:
                 self.failed_replies.append(self.codec.freeze(Reply(None, "", None, error)))
 
@@ -515,6 +517,9 @@ class Declaration:
             assumed.append("fifo")
         if "repeat_requests" in stated:
             assumed.append("no-repeated-requests")
+        # Code without any handler gives up at the first error, which its author knows.
+        if not self._handles_failed_calls:
+            assumed.append("no-failed-calls")
 
         # A solution is graded in the model of its assignment, and in no other.
         if self.is_graded:

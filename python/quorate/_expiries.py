@@ -28,7 +28,7 @@ TOO_MANY_EXPIRIES = (
     "{predicate} reads too many keys that can expire to try each set of them. Read at most six."
 )
 
-_NEEDS_NUMBER = (
+NEEDS_NUMBER = (
     "This uses the number of a clock in a predicate, and a predicate is not evaluated while time "
     "passes. Let a handler ask, and keep the answer in an attribute."
 )
@@ -67,32 +67,40 @@ class Expiries:
 
 
 class LaterClock(_virtual.World):
-    """The clock of a process at an unknown time after its latest event."""
+    """An unknown time that has passed since the latest event of a process."""
 
     def __init__(
         self,
-        world: Surroundings,
         has_expired: Callable[[], bool],
         refuse: Callable[[str], NoReturn],
+        world: Surroundings | None = None,
+        most_ticks: float = math.inf,
     ) -> None:
+        """With the `world` of that process, it can be read as its clock."""
         self._world = world
         self._has_expired = has_expired
         self._refuse = refuse
         #: The least and the most ticks that may have passed, given the answers so far.
         self._least: float = 0
-        self._most = math.inf
-        #: Whether the time of the latest event has no number. Most readings are never compared, so
-        #: that is no reason yet to give up the search over all times.
-        self._is_open = False
+        self._most = most_ticks
+        #: That world, if the time of its latest event has no number. Most readings are never
+        #: compared, so that is no reason yet to give up the search over all times.
+        self._open_world: Surroundings | None = None
+
+    def passed(self) -> Any:
+        """Returns the seconds that have passed."""
+        return _virtual.Time(self, {_LATER: 1}, 0, reading=0)
 
     def seconds(self, start: int) -> Any:
+        assert self._world, "only the clock of a process is read"
         latest = self._world.same_seconds(start)
-        self._is_open = type(latest) is _virtual.Time
-        return _virtual.Time(self, {_LATER: 1}, start if self._is_open else latest, reading=0)
+        if type(latest) is _virtual.Time:
+            self._open_world, latest = self._world, start
+        return self.passed() + latest
 
     def holds(self, bound: Bound) -> bool:
-        if self._is_open:
-            self._world.need_numbers()
+        if self._open_world:
+            self._open_world.need_numbers()
 
         # A lower bound on the time that has passed is the opposite of an upper one.
         is_upper = bound.later == _LATER
@@ -110,6 +118,6 @@ class LaterClock(_virtual.World):
 
     def need_numbers(self) -> NoReturn:
         # The code may only have met a time of the process that has no number yet.
-        if self._is_open:
-            self._world.need_numbers()
-        self._refuse(_NEEDS_NUMBER)
+        if self._open_world:
+            self._open_world.need_numbers()
+        self._refuse(NEEDS_NUMBER)

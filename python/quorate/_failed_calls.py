@@ -1,7 +1,8 @@
 """Calls of services that fail with an error of their connection.
 
-`failed_calls.rs` lets a call fail if the parameter `calls_fail` is 1. Only a class whose code has a
-handler for such an error gets that parameter, and a check tests whether its proof needs it to be 0.
+`failed_calls.rs` lets a call fail if the parameter `calls_fail` is 1. If the code of a class has a
+handler for such an error, a check tests whether its proof needs that to be 0. Otherwise the proof
+only lists the assumption.
 """
 
 from __future__ import annotations
@@ -26,6 +27,9 @@ _NAMES = {
     *("Exception", "BaseException", "ExceptionGroup", "BaseExceptionGroup"),
     "RedisError",
 }
+
+#: Like `finally`, these let other code go on after a call has failed.
+_CLEANING_UP = {"ExitStack", "AsyncExitStack", "Lock", "Semaphore", "Condition"}
 
 
 def is_failed_call(error: BaseException) -> bool:
@@ -110,17 +114,15 @@ def _can_catch(node: ast.AST) -> bool:
     match node:
         case ast.Attribute(ast.Name("socket" | "os" | "select"), "error"):
             return True
+        case ast.Try(finalbody=[_, *_]) | ast.Attribute(ast.Name("asyncio"), "wait"):
+            return True
         case ast.Name(name) | ast.Attribute(attr=name) | ast.alias(name):
-            return name in _NAMES
+            return name in _NAMES or name in _CLEANING_UP
         case ast.ExceptHandler(None) | ast.Call(ast.Attribute(attr="exception"), []):
             return True
         case ast.keyword("return_exceptions", value):
             return not (isinstance(value, ast.Constant) and not value.value)
 
-        # These run after a success too, so they are handlers only if they can tell the two apart.
-        case ast.Try(finalbody=statements):
-            parts = (part for statement in statements for part in ast.walk(statement))
-            return any(isinstance(part, ast.If | ast.IfExp | ast.Return) for part in parts)
         case ast.FunctionDef("__exit__") | ast.AsyncFunctionDef("__aexit__"):
             return _heeds_exception(node)
     return False

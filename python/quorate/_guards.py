@@ -198,7 +198,7 @@ class Inspector(_virtual.World):
             has_expired = functools.partial(self.expiries.has_expired, what)
             is_later = has_expired()
             self._clocks[id(world)] = (
-                LaterClock(world, has_expired, self.refuse) if is_later else world
+                LaterClock(has_expired, self.refuse, world) if is_later else world
             )
         return self._clocks[id(world)].seconds(start)
 
@@ -227,13 +227,23 @@ def inspected(
     kind: str,
     place: Place | None,
     evaluate: Callable[[Inspector], T],
-    holds: Callable[[T], bool],
+    truth_of: Callable[[T], tuple[bool, bool]],
 ) -> T:
     """Returns the result of a predicate that may read the objects of replayed processes.
+
+    `truth_of` gives the first two parts of its `Truth`.
 
     If it fails on an object with a `Time`, it must fail with floats too. Otherwise the check starts
     again with floats. It is refused if its result depends on whether something has expired.
     """
+
+    def holds(result: T) -> bool:
+        return truth_of(result)[1]
+
+    def meaning_of(result: T) -> object:
+        # A trigger that only an expiry makes true would start an obligation.
+        return truth_of(result) if kind == "leads_to" else holds(result)
+
     inspector = Inspector(subject.histories, subject.module_state, predicate, has_floats=False)
     try:
         with inspector.activated():
@@ -262,7 +272,7 @@ def inspected(
 
         inspector = Inspector(subject.histories, subject.module_state, predicate, False, answers)
         with inspector.activated():
-            is_same = holds(evaluate(inspector)) == holds(result)
+            is_same = meaning_of(evaluate(inspector)) == meaning_of(result)
         if not is_same:
             what = inspector.expiries.last_expired()
             raise ProtocolError(DEPENDS_ON_EXPIRY.format(predicate=predicate, what=what), place)

@@ -15,12 +15,14 @@ and not that of Python or of installed libraries. This guards against accidents,
 
 from __future__ import annotations
 
+import argparse
 import asyncio
 import builtins
 import collections
 import contextlib
 import contextvars
 import copy
+import csv
 import datetime
 import dis
 import enum
@@ -39,7 +41,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ._api import DECLARATIONS, Durable, code_around_class
-from ._channels import USES_CHANNEL, is_stream_of_channel, is_writable_file
+from ._channels import effect_of_writing
 from ._errors import TEST_TOOLS, NeedsReplay, Place, ProtocolError, is_library
 from ._identity import lines_that_compare_processes
 from ._imported_values import Drawn, Imports
@@ -78,6 +80,7 @@ _COMPUTING = frozenset(
 )
 
 _CONTAINERS = (list, dict, set, collections.deque, bytearray)
+_NAMESPACES = (types.SimpleNamespace, argparse.Namespace)
 _DESCRIPTORS = (property, classmethod, functools.cached_property, functools.partialmethod)
 #: The types whose objects keep their identity when a state is copied.
 _UNIQUE_TYPES = (type(None), bool, type, enum.Enum)
@@ -257,6 +260,8 @@ class Inspection:
         self.coroutines: list[Any] = []
         #: The user's functions with a cache, such as `functools.cache`, that replayed code uses.
         self.cached_functions: list[Any] = []
+        #: The value of each context variable that code can reach, if it has one.
+        self.context_values: dict[contextvars.ContextVar[Any], Any] = {}
         #: The mutable objects that all processes share, by address.
         self.shared: dict[int, tuple[Any, Use]] = {}
         #: Whether the code may tell a subclass of `dict` or `set` from its base, or bypass it.
@@ -497,7 +502,11 @@ class Inspection:
     def _visit_instance(self, thing: Any, use: Use) -> _Parts:
         """Visits an object that is no function, class, module or built-in container."""
         cls: type = type(thing)
-        if self._is_own_module(cls.__module__) or cls is types.SimpleNamespace:
+        if any(base.__module__ == "sqlite3" and hasattr(base, "execute") for base in cls.__mro__):
+            message = f"All replays would share the database of {use.name}."
+            raise ProtocolError(f"{message} Give q.role a function that connects.", use.place)
+
+        if self._is_own_module(cls.__module__) or cls in _NAMESPACES:
             yield cls, use
             yield getattr(thing, "__dict__", None), use
             self.fields += getattr(thing, "__dict__", {}).items()
@@ -525,9 +534,8 @@ class Inspection:
             self.cached_functions.append(thing)
             yield inspect.unwrap(thing), use
 
-        elif cls.__module__ == "sqlite3" and hasattr(cls, "commit"):
-            message = f"All replays would share the database of {use.name}."
-            raise ProtocolError(f"{message} Give q.role a function that connects.", use.place)
+        elif isinstance(thing, functools.singledispatchmethod):
+            yield thing.dispatcher, use
 
         elif callable(thing) or isinstance(thing, _DESCRIPTORS):
             # A bound method, a property or a partial function leads on to the user's code.
@@ -537,9 +545,13 @@ class Inspection:
                 yield tuple(thing.keywords.values()), use
 
         elif cls is contextvars.ContextVar:
-            # All processes share its default, which is what an empty context gives.
+            if not self._is_replayed:
+                message = f"{use.function} uses {use.name}, whose value is not a part of any state."
+                raise NeedsReplay(f"{message} {_KEEP}", use.place)
+            # Each process begins with the value from before the check, and so all share that.
             with contextlib.suppress(LookupError):
-                yield contextvars.Context().run(thing.get), use
+                self.context_values[thing] = thing.get()
+                yield self.context_values[thing], use
 
         elif thing is os.environ:
             # No step can change it, because a replay refuses that.
@@ -642,6 +654,9 @@ class Inspection:
         name = function.__name__
         yield getattr(function, "__wrapped__", None), use
         if not self.is_own_function(function):
+            # `functools.singledispatch` keeps its implementations there.
+            if isinstance(registry := getattr(function, "registry", None), Mapping):
+                yield tuple(registry.values()), use
             # The wrapper that a decorator makes has the `__module__` of what it wraps.
             if hasattr(function, "__wrapped__"):
                 self.uses_packages |= self._is_of_package(str(function.__globals__.get("__name__")))
@@ -810,14 +825,14 @@ def _refuse_stream(thing: Any, use: Use) -> None:
     streams = [thing]
     if type(thing) is subprocess.Popen:
         streams = [thing.stdin]
+    elif type(thing) is csv.DictWriter:
+        return _refuse_stream(thing.writer, use)
     elif type(thing).__module__ == "_csv":
         streams = [getattr(part, "__self__", None) for part in gc.get_referents(thing)]
 
-    subject = f"Through {use.name}, this"
-    if any(map(is_stream_of_channel, streams)):
-        raise ProtocolError(outside_message(USES_CHANNEL, subject), use.place)
-    if any(map(is_writable_file, streams)):
-        raise ProtocolError(outside_message("changes a real file", subject), use.place)
+    for stream in streams:
+        if what := effect_of_writing(stream):
+            raise ProtocolError(outside_message(what, f"Through {use.name}, this"), use.place)
 
 
 def _only_names_allowed_class(thing: Any, following: dis.Instruction) -> bool:

@@ -424,8 +424,10 @@ class Live:
         return self._timers.publish(self.is_idle() or self.is_spinning, prompt)
 
     def _add_polled(self, callback: Callable[..., Any], *arguments: Any) -> None:
-        """Polls a callback, in a context that nothing outside this process has touched."""
+        """Polls a callback, in a context that has only what the user has set before the check."""
         context = contextvars.Context()
+        for variable, value in self._handlers.subject.inspection.context_values.items():
+            context.run(variable.set, value)
         context.run(running.set, self)
         self._loop.polled.append(asyncio.Handle(callback, arguments, self._loop, context))
 

@@ -24,7 +24,7 @@ from typing import Any, NoReturn
 
 from . import _core, _virtual
 from ._c_drivers import Drivers, is_for_test_tool
-from ._channels import USES_CHANNEL, is_stream_of_channel, open_channels
+from ._channels import effect_of_writing, open_channels
 from ._errors import Cancelled, Place, ProtocolError, innermost_place, is_library, is_of_python
 from ._places import running_place
 
@@ -34,7 +34,7 @@ Profiler = Callable[[FrameType, str, Any], None]
 #: The error number of a call that the kernel has refused, as in `kernel.rs`.
 _REFUSED = 4021
 
-_REACHES_OUTSIDE = "uses a real socket or a pipe, or starts a subprocess"
+_REACHES_OUTSIDE = "uses a real socket, a pipe or an open file, or starts a subprocess"
 
 #: The methods by which data gets into the buffer of a stream.
 _WRITES = ("write", "writelines")
@@ -111,7 +111,7 @@ class Outside:
         self._profile: Profiler | None = None
         #: The number of calls that have been refused.
         self._attempts = 0
-        #: Whether code may find a socket or a pipe that is open already.
+        #: Whether code may find a socket, a pipe or a file that is open already.
         self.may_have_channels = open_channels() != []
         #: The context of code that runs without the profiler.
         self.unwatched = _Unwatched(self)
@@ -238,8 +238,9 @@ class Outside:
 
     def _refuse_buffering(self, stream: Any, frame: FrameType) -> None:
         """Refuses a write that is about to begin, if its stream leads to the outside."""
-        if is_stream_of_channel(stream) and not is_for_test_tool(frame):
-            self._refuse(USES_CHANNEL, innermost_place(frame), frame)
+        what = effect_of_writing(stream)
+        if what and not is_for_test_tool(frame):
+            self._refuse(what, innermost_place(frame), frame)
             # Python's own code, such as a handler of `logging`, must not fill the buffer either.
             self._cancel(frame)
 

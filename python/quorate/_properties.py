@@ -638,7 +638,7 @@ class Property:
             self.kind,
             self.place,
             evaluate,
-            lambda result: result[0][1],
+            lambda result: result[0][:2],
         )
 
     def _truth_of_view(self, driver: Driver, who: int | None, view: Any) -> tuple[Truth, int]:

@@ -8,17 +8,24 @@ The objects that are changed here belong to a process which only that predicate 
 
 from __future__ import annotations
 
+import functools
+import math
 import sys
 import traceback
 from collections.abc import Callable
 from typing import Any, NoReturn
 
-from ._expiries import Expiries
+from ._expiries import NEEDS_NUMBER, Expiries, LaterClock
+from ._surroundings import TICKS
 
 _OTHER_DATABASE = (
     "This reads the Redis database {own}, but there are keys in database {other}. Begin the "
     "predicate with server.select({other}), or with server.select({own}) if you mean that one."
 )
+
+
+def _shown(key: bytes) -> str:
+    return repr(key.decode(errors="replace"))
 
 
 def is_called_by_fakeredis() -> bool:
@@ -47,15 +54,19 @@ class RedisView:
                     self._watch_expiry(database)
             elif issubclass(type(thing), fakeredis.FakeRedis):
                 self._watch_selection(thing)
-                self._watch_times_to_live(thing)
+                self._watch_times(thing)
 
     def _watch_expiry(self, database: Any) -> None:
         """Lets the `Expiries` decide on each key whose time has not come by the latest event."""
         was_expired = database.expired
         names = {id(item): key for key, item in database._dict.items()}
+        unread = set(names)
         is_gone: dict[bytes, bool] = {}
 
         def expired(item: Any) -> bool:
+            if id(item) in unread:
+                unread.remove(id(item))
+                self._watch_fields(names[id(item)], item.value)
             if item.expireat is None or id(item) not in names:
                 return False
             if was_expired(item):
@@ -63,8 +74,7 @@ class RedisView:
 
             key = names[id(item)]
             if key not in is_gone:
-                what = f"the key {key.decode(errors='replace')!r}"
-                is_gone[key] = self._expiries.has_expired(what)
+                is_gone[key] = self._expiries.has_expired(f"the key {_shown(key)}")
             return is_gone[key]
 
         def remove_expired() -> None:
@@ -74,16 +84,47 @@ class RedisView:
 
         database.expired, database.remove_expired = expired, remove_expired
 
-    def _watch_times_to_live(self, client: Any) -> None:
-        """Lets a key that is still there have either all of its time left, or none."""
+    def _watch_fields(self, key: bytes, fields: Any) -> None:
+        """Lets the `Expiries` decide on each field of a hash that has a time to live of its own."""
+        for field in list(getattr(fields, "_expirations", ())):
+            if self._expiries.has_expired(f"a field of the key {_shown(key)}"):
+                del fields._expirations[field], fields._values[field]
 
-        def time_left(reply: int, **_: Any) -> int:
+    def _watch_times(self, client: Any) -> None:
+        """Lets time pass for each reply that has a duration, and refuses those that have a time."""
+
+        def passed_seconds(most_seconds: float = math.inf) -> Any:
+            has_expired = functools.partial(self._expiries.has_expired, "some time to live")
+            if not has_expired():
+                return 0
+            return LaterClock(has_expired, self._refuse, most_ticks=most_seconds * TICKS).passed()
+
+        def time_left(per_second: int, reply: Any, **_: Any) -> Any:
+            if isinstance(reply, list):
+                return [time_left(per_second, part) for part in reply]
             # A negative reply says that the key is missing, or that it never expires.
-            is_over = reply > 0 and self._expiries.has_expired("a part of a key's time to live")
-            return 0 if is_over else reply
+            return reply - passed_seconds(reply / per_second) * per_second if reply > 0 else reply
 
-        for command in "TTL", "PTTL":
-            client.set_response_callback(command, time_left)
+        def pending(reply: Any, **options: Any) -> Any:
+            entries = parse_pending(reply, **options)
+            if entries and isinstance(entries, list):
+                passed = passed_seconds()
+                for entry in entries:
+                    entry["time_since_delivered"] += passed * 1000
+            return entries
+
+        def xpending_range(*arguments: Any, **keywords: Any) -> Any:
+            # The server would compare that bound with its own clock.
+            if keywords.get("idle"):
+                self._refuse(NEEDS_NUMBER)
+            return type(client).xpending_range(client, *arguments, **keywords)
+
+        client.xpending_range = xpending_range
+        parse_pending = client.response_callbacks["XPENDING"]
+        client.set_response_callback("XPENDING", pending)
+        client.set_response_callback("TIME", lambda *_, **__: self._refuse(NEEDS_NUMBER))
+        for command, per_second in ("TTL", 1), ("HTTL", 1), ("PTTL", 1000), ("HPTTL", 1000):
+            client.set_response_callback(command, functools.partial(time_left, per_second))
 
     def _watch_selection(self, client: Any) -> None:
         """Refuses a command before any SELECT, if another database than the client's has keys."""

@@ -17,6 +17,7 @@ attempt are then forgotten, because the verdict does not rest on them.
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import functools
 import inspect
 import os
@@ -73,6 +74,8 @@ class Subject(Declaration):
         #: Whether all code is watched for calls that reach the outside, and not only packages.
         self._watches_all_code = False
         self.histories = Histories()
+        #: The caller's context variables. A later attempt reads the class on another thread.
+        self._context = contextvars.copy_context()
         forget_files()
         self._read_with_replay(cls, name, overrides)
 
@@ -80,7 +83,7 @@ class Subject(Declaration):
         """Reads the class, and replays one more role whenever its code turns out to need that."""
         while True:
             try:
-                self._read(cls, name, overrides)
+                self._context.copy().run(self._read, cls, name, overrides)
                 return
             except NeedsReplay as error:
                 if not self._adapt_to(error):
@@ -92,7 +95,8 @@ class Subject(Declaration):
         if self.in_rounds or self.is_graded:
             return False
         # If this raises an error, no replay can avoid that one.
-        reached = Inspection([], [root for role in roles for root in roots_of(role)])
+        roots = [root for role in roles for root in roots_of(role)]
+        reached = self._context.copy().run(Inspection, [], roots)
         if not self.may_be_replayed(reached):
             return False
 

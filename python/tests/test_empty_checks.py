@@ -35,6 +35,7 @@ class Client(q.Protocol, n=1, f=0):
     def zeros(self): return (it == 0 for it in [self.x])
     @property
     def is_zero(self): return (x == 0 for x in [self.x])
+    async def fetch(self): return self.x == 0
     def find(self):
         if self.x: return (self.x, 0)
     async def on_input(self):
@@ -71,6 +72,8 @@ def assert_refused(write, words, **parts):
         ("if not self.is_safe: return False  # here\nreturn True", "not called"),
         ("ok = (p.x == 0 for p in processes)\nassert ok  # here", "generator"),
         ("assert self.zeros()  # here", "generator"),
+        ("assert self.x < 2 and self.fetch()  # here", "coroutine"),
+        ("assert self.x < 2 and self.find != 0  # here", "not called"),
         ("assert self.is_zero  # here", "generator"),
         ("require(p.x == 0 for p in processes)  # here", "generator"),
         ("assert early(processes)  # here", "generator"),

@@ -220,6 +220,33 @@ HANDLERS = {
             async with Attempt(): return await bank.charge()
             await bank.charge()
     """,
+    "lock": """
+        async def pay(bank):
+            lock, receipts = asyncio.Lock(), []
+            async def attempt():
+                async with lock:
+                    if not receipts: receipts.append(await bank.charge())
+            await asyncio.gather(attempt(), attempt())
+    """,
+    "supervisor": """
+        async def pay(bank):
+            receipts = []
+            async def attempt(): receipts.append(await bank.charge())
+            while not receipts: await asyncio.wait([asyncio.create_task(attempt())])
+    """,
+    "dispatch": """
+        import functools
+
+        @functools.singledispatch
+        async def settle(amount, bank): pass
+
+        @settle.register(int)
+        async def _(amount, bank):
+            try: await bank.charge()
+            except ConnectionError: await bank.charge()
+
+        async def pay(bank): await settle(1, bank)
+    """,
     "package": """
         from tenacity import retry as again, retry_if_not_exception_type as unless
 
@@ -249,12 +276,15 @@ def test_a_handler_is_recognised_however_it_is_written(name, tmp_path, monkeypat
     assert "only if no call fails" in str(q.check(load(str(file), "Shop")))
 
 
-def test_code_without_a_handler_is_not_tried_with_failing_calls(tmp_path):
+def test_code_without_a_handler_is_tried_with_failing_calls_only_on_request(tmp_path):
     file = tmp_path / "shop.py"
     unused = "def main():\n    with contextlib.suppress(OSError): print()\n"
     file.write_text(SHOP + unused + "async def pay(bank): await bank.charge()")
     verdict = q.check(load(str(file), "Shop"))
-    assert verdict.proved and "no call fails" not in verdict.assumes
+    assert verdict.proved and "no call fails" in verdict.assumes
+
+    failing = q.check(load(str(file), "Shop"), set={"calls_fail": 1})
+    assert failing.proved and "no call fails" not in failing.assumes
 
 
 def test_a_design_can_assume_that_no_call_fails():

@@ -469,3 +469,30 @@ def test_a_file_that_was_opened_before_the_check_stays_unchanged(tmp_path):
         with pytest.raises(q.ProtocolError, match="variable log, this changes a real file"):
             q.check(Auditing)
     assert path.read_text() == ""
+
+
+@pytest.mark.parametrize(
+    ("opening", "writing"),
+    [
+        ("os.open(PATH, os.O_WRONLY | os.O_CREAT)", "os.write(OUT, b'secret')"),
+        ("codecs.open(PATH, 'w', 'utf8')", "OUT.write('secret')"),
+        ("csv.DictWriter(open(PATH, 'w'), ['a'])", "OUT.writerow({'a': 'secret'})"),
+        ("sqlite3.connect(PATH, factory=Database)", "OUT.execute('create table secret (a)')"),
+    ],
+    ids=["descriptor", "wrapper", "csv", "database"],
+)
+def test_a_file_stays_unchanged_behind_any_wrapper(opening, writing, write, tmp_path):
+    path = tmp_path / "data"
+    file = write(f"""
+        import codecs, csv, os, sqlite3
+        class Database(sqlite3.Connection): pass
+        PATH = {str(path)!r}
+        OUT = {opening}
+
+        class Writing(q.Protocol, n=1, f=0):
+            async def on_input(self):
+                {writing}
+                assert self.me == 0
+    """)
+    refusal = quorate("check", file).stderr
+    assert "protocol.py:10: " in refusal and b"secret" not in path.read_bytes(), refusal

@@ -217,11 +217,45 @@ def test_an_invariant_may_ask_whether_a_key_expires_but_not_when():
 
     class Lasting(BareHolder):
         def invariant_lasts(self, server):
-            assert not self.holds or not 0 <= server.pttl("lock") < 5
+            return not self.holds or not 0 <= server.pttl("lock") < 5
 
     assert q.check(Expiring).outcome == "proved"
     with pytest.raises(q.ProtocolError, match="time to live has expired"):
         q.check(Lasting)
+
+
+def test_an_expiry_may_not_start_an_obligation_unnoticed():
+    class Stepping(BareHolder):
+        def leads_to_lets_go(self, server):
+            return not server.exists("lock"), not self.holds
+
+    with pytest.raises(q.ProtocolError, match="whether the key 'lock' has expired"):
+        q.check(Stepping)
+
+
+@pytest.mark.parametrize(
+    ("holds", "words"),
+    [
+        (lambda server: server.hexists("locks", "job"), "a field of the key 'locks' has expired"),
+        (lambda server: server.ttl("lock") not in (3, 4), "time to live has expired"),
+        (lambda server: server.time()[0] > 0, "the number of a clock"),
+    ],
+    ids=["field", "ttl", "time"],
+)
+def test_other_replies_that_change_with_time_are_refused(holds, words):
+    class Timed(q.Protocol, n=1, f=0):
+        server, links, is_done = q.role(Server), "reliable", False
+
+        async def on_input(self):
+            await self.server.set("lock", "me", ex=30)
+            await self.server.hsetex("locks", "job", "me", ex=30)
+            self.is_done = True
+
+        def invariant_is_timeless(self, server):
+            return not self.is_done or bool(holds(server))
+
+    with pytest.raises(q.ProtocolError, match=words):
+        q.check(Timed)
 
 
 def test_a_key_that_will_expire_is_no_deadlock():

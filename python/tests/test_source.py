@@ -406,7 +406,29 @@ def test_the_state_of_a_module_within_a_passed_module_is_seen(save):
 def test_the_default_of_a_context_variable_is_shared(save):
     top = "import contextvars\nSEEN = contextvars.ContextVar('seen', default=set())\n"
     design = RIGHT.replace("self.me == 0", "bool(SEEN.get().add(0))")
+    design = design.replace("def on_input", "async def on_input")
     assert "SEEN, which all processes share" in answer(imported(save(top + design)).Election)
+
+
+def test_a_context_variable_keeps_the_value_from_its_import(save):
+    top = "import contextvars\nLEADERS = contextvars.ContextVar('n', default=1)\nLEADERS.set(2)\n"
+    design = RIGHT.replace("self.me == 0", "self.me < LEADERS.get()")
+    design = design.replace("def on_input", "async def on_input")
+    assert q.check(imported(save(top + design)).Election).violated == ["one-leader"]
+
+
+@pytest.mark.parametrize(
+    "top",
+    [
+        "import argparse\nN = argparse.Namespace(seen=[])\ndef note(x): N.seen.append(x)",
+        "import functools\nSEEN = []\nnote = functools.singledispatch(print)\n"
+        "note.register(int, lambda x: SEEN.append(x))",
+    ],
+    ids=["namespace", "dispatch"],
+)
+def test_state_behind_an_object_of_python_is_seen(top, save):
+    design = RIGHT.replace("self.me == 0", "bool(note(0))")
+    assert "which all processes share" in answer(imported(save(f"{top}\n{design}")).Election)
 
 
 def test_the_command_shows_a_counterexample_but_no_proof_without_a_helper(save):

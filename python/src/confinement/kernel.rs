@@ -47,7 +47,10 @@ const ALWAYS_REFUSED: &[libc::c_long] = &[
 const WRITES: &[(libc::c_long, u8)] = &[
     (libc::SYS_write, 0),
     (libc::SYS_writev, 0),
+    (libc::SYS_pwrite64, 0),
+    (libc::SYS_pwritev, 0),
     (libc::SYS_pwritev2, 0),
+    (libc::SYS_ftruncate, 0),
     (libc::SYS_splice, 2),
     #[cfg(target_arch = "x86_64")]
     (libc::SYS_sendfile, 0),
@@ -60,7 +63,7 @@ static HAS_TRAPPED: LazyLock<Arc<AtomicBool>> = LazyLock::new(Arc::default);
 /// For each system call, the rules of which one must match. Without any rule, every call matches.
 type Rules = BTreeMap<i64, Vec<SeccompRule>>;
 
-/// Confines the calling thread for good. `sockets` are the descriptors that are open already.
+/// Confines the calling thread for good. `sockets` are the descriptors that lead outside already.
 pub(super) fn confine(sockets: &[u32]) -> Result<(), Box<dyn Error>> {
     forget_traps();
     if !handles_traps() {
