@@ -1,13 +1,15 @@
 """Recognises the sockets, pipes and files that were opened before a check, and their streams.
 
 Such a *channel* leads to a server, to another process, or to a file that it can change. The
-standard streams are no channels, whatever they are connected to, because checked code may print.
+standard streams are no channels, whatever they are connected to, and nor are the files of loggers,
+because checked code may print and log.
 """
 
 from __future__ import annotations
 
 import contextlib
 import io
+import logging
 import os
 import stat
 import sys
@@ -35,12 +37,18 @@ def _is_file(descriptor: int) -> bool:
 
 
 def _standard_streams() -> set[_Identity | None]:
-    """Returns the identities of the standard streams, and `None`, which is no channel either."""
+    """Returns the identities of the standard streams and the log files, and also `None`."""
     descriptors = [0, 1, 2]
     # A notebook or a test tool may have moved the terminal to another descriptor.
     for stream in (sys.stdout, sys.stderr):
         with contextlib.suppress(AttributeError, OSError, ValueError):
             descriptors.append(stream.fileno())
+
+    for reference in list(logging._handlerList):  # type: ignore[attr-defined]
+        handler = reference()
+        with contextlib.suppress(AttributeError, OSError, ValueError):
+            if isinstance(handler, logging.StreamHandler) and _is_file(handler.stream.fileno()):
+                descriptors.append(handler.stream.fileno())
     return {None, *map(_identity, descriptors)}
 
 
@@ -63,6 +71,11 @@ def open_channels() -> list[int] | None:
     return channels
 
 
+def has_new_channels() -> bool:
+    """Returns true if some channel was opened after the import of this package."""
+    return not _AT_IMPORT.issuperset(map(_identity, open_channels() or ()))
+
+
 def effect_of_writing(thing: Any) -> str | None:
     """Says what code does that uses a file object over a channel. Any other thing gets `None`."""
     # The `fileno` of any other class could be the user's code.
@@ -83,3 +96,8 @@ def effect_of_writing(thing: Any) -> str | None:
     except (OSError, ValueError):
         return None
     return _USES_CONNECTION
+
+
+#: These are mostly the channels of a test tool or a notebook, which stay open. A standard stream
+#: becomes one while a test tool captures the output.
+_AT_IMPORT = {*map(_identity, open_channels() or ()), *_standard_streams()}

@@ -32,7 +32,7 @@ from ._api import Base, Protocol, Rounds, Service, line_of_attribute
 from ._continuations import Programs
 from ._coverage import Coverage
 from ._errors import Cancelled, Error, NeedsReplay, Place, ProtocolError, QuestionError
-from ._failed_calls import REFUSED, RESET, handles_failed_calls
+from ._failed_calls import REFUSED, RESET, Reaction, reaction_to_failed_calls
 from ._footprints import VARIABLES, bits_of
 from ._inspection import Inspection, own_uses
 from ._instants import TIMER_MS_MAX, Clocks, ticks_of
@@ -423,11 +423,12 @@ class Declaration:
         """Lets the calls of services fail, and finds out whether the code expects that."""
         #: The replies by which a call can fail. `failed_calls.rs` fills in its number and method.
         self.failed_replies: list[_core.Frozen] = []
-        self._handles_failed_calls = False
+        self._reaction = Reaction.NONE
         if self.has_services:
-            self._handles_failed_calls = handles_failed_calls(self.inspection, self.has_replay)
+            self._reaction = reaction_to_failed_calls(self.inspection, self.has_replay)
             for error in REFUSED, RESET:
                 self.failed_replies.append(self.codec.freeze(Reply(None, "", None, error)))
+        self.catches_failed_calls = self._reaction is Reaction.CATCHES
 
     def _read_delay(self) -> None:
         """Reads the bound on the delay of a message.
@@ -518,7 +519,7 @@ class Declaration:
         if "repeat_requests" in stated:
             assumed.append("no-repeated-requests")
         # Code without any handler gives up at the first error, which its author knows.
-        if not self._handles_failed_calls:
+        if self._reaction is Reaction.NONE:
             assumed.append("no-failed-calls")
 
         # A solution is graded in the model of its assignment, and in no other.

@@ -1,13 +1,15 @@
 """Calls of services that fail with an error of their connection.
 
-`failed_calls.rs` lets a call fail if the parameter `calls_fail` is 1. If the code of a class has a
-handler for such an error, a check tests whether its proof needs that to be 0. Otherwise the proof
-only lists the assumption.
+`failed_calls.rs` lets a call fail if the parameter `calls_fail` is 1. If the code of a class reacts
+to such an error, a check tests whether its proof needs that to be 0. Otherwise the proof only lists
+the assumption.
 """
 
 from __future__ import annotations
 
 import ast
+import enum
+import types
 from collections.abc import Iterator
 
 from ._inspection import Inspection
@@ -49,25 +51,38 @@ def is_failed_call(error: BaseException) -> bool:
     return False
 
 
-def handles_failed_calls(inspection: Inspection, has_replay: bool) -> bool:
-    """Returns true if the code that handlers can reach may react to a call that fails."""
-    # The code of packages is not read, and clients such as redis-py try again by default.
-    if has_replay and inspection.uses_packages:
-        return True
-    if any(_is_other_name_of_error(name, value) for name, value in inspection.named):
-        return True
+class Reaction(enum.Enum):
+    """What code does about a call that fails."""
 
+    #: The error ends its task, and nothing else seems to notice.
+    NONE = enum.auto()
+    #: No handler names the error, but some code goes on after it. That may harm safety.
+    GOES_ON = enum.auto()
+    #: A handler can catch the error, so progress is expected too.
+    CATCHES = enum.auto()
+
+
+def reaction_to_failed_calls(inspection: Inspection, has_replay: bool) -> Reaction:
+    """Returns the strongest reaction that the code which handlers can reach seems to have."""
     first_lines: dict[str, set[int]] = {}
     for function in inspection.functions:
         code = function.__code__
         first_lines.setdefault(code.co_filename, set()).add(code.co_firstlineno)
 
+    nodes: list[ast.AST] = []
     for file, lines in sorted(first_lines.items()):
         # A file without source gets no proof, so it needs no test of an assumption.
-        source = inspection.sources.of_file(file)
-        if source and _has_handler(list(_used_nodes(source.tree, lines))):
-            return True
-    return False
+        if source := inspection.sources.of_file(file):
+            nodes += _used_nodes(source.tree, lines)
+
+    has_other_name = any(_is_other_name_of_error(name, value) for name, value in inspection.named)
+    has_retries = any(_is_of_tenacity(value) for _, value in inspection.named)
+    if has_other_name or has_retries or _has_handler(nodes):
+        return Reaction.CATCHES
+    # The code of packages is not read, and clients such as redis-py try again by default.
+    if (has_replay and inspection.uses_packages) or any(map(_goes_on, nodes)):
+        return Reaction.GOES_ON
+    return Reaction.NONE
 
 
 def _is_other_name_of_error(name: str, value: object) -> bool:
@@ -76,6 +91,15 @@ def _is_other_name_of_error(name: str, value: object) -> bool:
         return any(_is_other_name_of_error("", member) for member in value)
     is_class = isinstance(value, type) and value.__name__ != name
     return is_class and any(value in type(error).__mro__[:-1] for error in (REFUSED, RESET))
+
+
+def _is_of_tenacity(value: object) -> bool:
+    """Returns true for a class of that package, and for a function with one of its decorators."""
+    if isinstance(value, types.FunctionType):
+        module = value.__globals__.get("__name__")
+    else:
+        module = value.__module__ if isinstance(value, type) else None
+    return str(module).partition(".")[0] == "tenacity"
 
 
 def _used_nodes(tree: ast.AST, first_lines: set[int]) -> Iterator[ast.AST]:
@@ -114,10 +138,8 @@ def _can_catch(node: ast.AST) -> bool:
     match node:
         case ast.Attribute(ast.Name("socket" | "os" | "select"), "error"):
             return True
-        case ast.Try(finalbody=[_, *_]) | ast.Attribute(ast.Name("asyncio"), "wait"):
-            return True
         case ast.Name(name) | ast.Attribute(attr=name) | ast.alias(name):
-            return name in _NAMES or name in _CLEANING_UP
+            return name in _NAMES
         case ast.ExceptHandler(None) | ast.Call(ast.Attribute(attr="exception"), []):
             return True
         case ast.keyword("return_exceptions", value):
@@ -125,6 +147,15 @@ def _can_catch(node: ast.AST) -> bool:
 
         case ast.FunctionDef("__exit__") | ast.AsyncFunctionDef("__aexit__"):
             return _heeds_exception(node)
+    return False
+
+
+def _goes_on(node: ast.AST) -> bool:
+    match node:
+        case ast.Try(finalbody=[_, *_]) | ast.Attribute(ast.Name("asyncio"), "wait"):
+            return True
+        case ast.Name(name) | ast.Attribute(attr=name) | ast.alias(name):
+            return name in _CLEANING_UP
     return False
 
 

@@ -24,7 +24,7 @@ from typing import Any, NoReturn
 
 from . import _core, _virtual
 from ._c_drivers import Drivers, is_for_test_tool
-from ._channels import effect_of_writing, open_channels
+from ._channels import effect_of_writing, has_new_channels, open_channels
 from ._errors import Cancelled, Place, ProtocolError, innermost_place, is_library, is_of_python
 from ._places import running_place
 
@@ -49,8 +49,9 @@ def prepare_thread() -> list[int] | None:
         return None
     signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGSYS])
 
-    # If garbage were closed during the check, a file could get its descriptor.
-    if open_channels():
+    # If garbage were closed during the check, a file could get its descriptor. A collection takes
+    # longer than a small check, so it is not made for the channels that the program has always had.
+    if has_new_channels():
         gc.collect()
     return open_channels()
 

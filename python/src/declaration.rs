@@ -41,6 +41,8 @@ pub(crate) struct Declaration {
     pub(crate) guarantees: Vec<String>,
     /// Whether the source of some of its code is missing.
     pub(crate) lacks_source: bool,
+    /// Whether its code has a handler for a call that fails.
+    pub(crate) catches_failed_calls: bool,
     /// Whether the class says that each call of its databases is one serializable transaction.
     pub(crate) assumes_serializable: bool,
     /// The replies by which a call fails, if the code has a handler for that. The last says that

@@ -287,6 +287,26 @@ def test_code_without_a_handler_is_tried_with_failing_calls_only_on_request(tmp_
     assert failing.proved and "no call fails" not in failing.assumes
 
 
+def test_code_that_only_cleans_up_need_not_make_progress_after_a_failed_call(write):
+    file = write("""
+        class Tidy(q.Protocol, n=1, f=0):
+            store, links, is_busy = q.role(q.services.KeyValueStore), "reliable", False
+
+            async def on_input(self):
+                self.is_busy = True
+                try:
+                    await self.store.put("job", 1)
+                finally:
+                    await self.store.delete("job")
+                    self.is_busy = False
+
+            def is_final(self):
+                return not self.is_busy
+    """)
+    verdict = q.check(load(str(file), "Tidy"))
+    assert verdict.proved and "no call fails" in verdict.assumes
+
+
 def test_a_design_can_assume_that_no_call_fails():
     class Assuming(Retrying):
         assumes = ["no-failed-calls"]

@@ -296,7 +296,7 @@ def test_no_row_gets_into_the_buffer_of_a_socket_or_a_pipe(kind, way, write, tmp
     file = write(plain(f"from sys import stream_of_test as out\n{top}", line))
     with peer:
         with out:
-            if kind == "file":
+            if (kind, way) == ("file", "logging"):
                 assert q.check(load(str(file), "Client")).violated == []
                 return
             with pytest.raises(q.ProtocolError, match="reach the outside") as refused:

@@ -115,7 +115,7 @@ fn share(asked: &Experiment, rule: Assumption) -> u64 {
 }
 
 /// Returns true if a requirement is tried without a rule.
-fn is_tested(rule: Assumption, required: &Required) -> bool {
+fn is_tested(asked: &Experiment, rule: Assumption, required: &Required) -> bool {
     match rule {
         // The rule says that every process that can make a request does. A run without some request
         // is the prefix of a run in which that request is late, so safety is proved for it already.
@@ -131,6 +131,9 @@ fn is_tested(rule: Assumption, required: &Required) -> bool {
         | Assumption::DistinctReadings
         | Assumption::NoClockJumps
         | Assumption::BootTogether => !required.class.is_progress(),
+        Assumption::NoFailedCalls if asked.capabilities.gives_up_after_failed_calls => {
+            !required.class.is_progress()
+        }
         Assumption::ImmediateSelfMessages
         | Assumption::Fifo
         | Assumption::NoRestarts
@@ -148,14 +151,15 @@ fn test_rules(
     proofs: &[Proof<'_>],
     work: Work,
 ) -> Result<Option<AssumptionTest>> {
+    let asked = &scheduler.ledger.asked;
     let is_affected =
-        |proof: &&Proof<'_>| rules.iter().any(|rule| is_tested(*rule, &proof.required));
+        |proof: &&Proof<'_>| rules.iter().any(|rule| is_tested(asked, *rule, &proof.required));
     let mut untried = Vec::from_iter(proofs.iter().filter(is_affected));
 
     // A rule is needless only if every proof that may rely on it has been repeated without it.
     let mut are_needless = rules.iter().all(|rule| match rule {
-        Assumption::NoDuplicates | Assumption::NoPauses => {
-            proofs.iter().all(|proof| is_tested(*rule, &proof.required))
+        Assumption::NoDuplicates | Assumption::NoPauses | Assumption::NoFailedCalls => {
+            proofs.iter().all(|proof| is_tested(asked, *rule, &proof.required))
         }
         // One restart is tried, which says nothing of more.
         Assumption::NoRestarts => false,
