@@ -276,6 +276,15 @@ def test_a_brute_force_over_fair_end_components_agrees(write):
     assert counts["holds"] and counts["violated"] and counts["decided by the rule"], counts
 
 
+@pytest.mark.full_size
+def test_messages_that_pile_up_on_reliable_links_do_not_keep_lossy_ones_from_a_proof(write):
+    design = draw_design(7247)
+    assert "left" not in brute_force(Graph(design))
+
+    file = write(source_of(design), "piling_up.py")
+    assert outcomes_of(load(str(file), "Drawn"), ["left"]) == {"left": "holds"}
+
+
 @pytest.mark.parametrize("fair", [True, "strong"])
 def test_any_of_may_always_do_nothing_if_chance_takes_the_action_anyway(fair):
     class Dithering(q.Protocol, n=1, f=0):

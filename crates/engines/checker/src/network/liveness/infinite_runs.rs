@@ -29,8 +29,8 @@ const DEFAULT_ROUND_FACTORS: (u32, u32) = (2, 6);
 /// The maximum number of states in the depth-first search for lassos.
 const DFS_STATES_MAX: usize = 200_000;
 
-/// The transitions of each first attempt.
-const BRIEF_TRANSITIONS: u64 = 20_000;
+/// The transitions of each search of the first and of the second brief attempt.
+const BRIEF_TRANSITIONS: [u64; 2] = [20_000, 100_000];
 
 /// Searches for fair infinite runs that violate a liveness property for which no counterexample is
 /// known yet.
@@ -92,8 +92,10 @@ pub(crate) fn check_liveness<P: Protocol>(
     // Retransmissions pile up on reliable links, but form a set on links that repeat. So there the
     // full model may be small although the one without faults is infinite.
     // And in a problem of one's own, the retries that pile up often have a short cycle among them.
-    let may_be_small = any_timeouts.duplicates || !any_timeouts.observes_inputs_and_outputs;
-    let brief = may_be_small.then(|| [(); 2].map(|()| limits.brief(BRIEF_TRANSITIONS)));
+    // The last attempt may never get to the full model, so with both reasons it gets two chances.
+    let reasons = [any_timeouts.duplicates, !any_timeouts.observes_inputs_and_outputs];
+    let sizes = &BRIEF_TRANSITIONS[..reasons.iter().filter(|holds| **holds).count()];
+    let brief = Vec::from_iter(sizes.iter().map(|size| [(); 2].map(|()| limits.brief(*size))));
     let attempts = brief.iter().map(<[_; 2]>::each_ref).chain([[&limits; 2]]);
     for [first, second] in attempts {
         let without_faults = (&fault_free, &fault_free_roots[..], is_fault_free);
