@@ -24,6 +24,7 @@ class Store(q.Service):
 
 class Client(q.Protocol, n=1, f=0):
     store, links, max_overlaps, outcome = q.role(Store), "reliable", 20, None
+    assumes = ["no-failed-calls"]
 
     async def on_input(self):
         log = []

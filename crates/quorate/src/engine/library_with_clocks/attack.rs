@@ -185,6 +185,17 @@ impl Attacker {
     ) -> Result<(), End> {
         let mut ran = attack.outlast(runs, dice)?;
         if !attack.has_crashed && (attack.is_cut_off || !runs.may_cut()) {
+            // A hold that has outlasted the patience may overlap with a rival's by now, and that
+            // costs far less to see than its end.
+            let is_held = attack.last_tenure(&ran).is_some_and(is_open);
+            if is_held && attack.is_cut_off && runs.session().has_calls() && !ran.is_cut_off {
+                let (without_rivals, end) = (attack.plan.clone(), attack.plan.end_time);
+                for rival in runs.instance.group.others(attack.holder) {
+                    add_call(runs, &mut attack.plan, rival, attack.ends_at.midpoint(end));
+                }
+                runs.run_until(&mut attack.plan, end)?;
+                attack.plan = without_rivals;
+            }
             ran = self.outlast_open_hold(runs, &mut attack, ran)?;
         }
         let released_at = attack.last_tenure(&ran).and_then(|tenure| tenure.to);
@@ -228,7 +239,6 @@ impl Attacker {
         attack: &mut Attack,
         mut ran: Ran,
     ) -> Result<Ran, End> {
-        let is_open = |tenure: Tenure| tenure.to.is_none() && tenure.expiry.is_none();
         let work_before = runs.work();
 
         while attack.last_tenure(&ran).is_some_and(is_open) {
@@ -590,6 +600,11 @@ pub(super) fn first_tenure(
         add_call(runs, plan, dice.random.pick(&runs.nodes()), end + 1);
         end *= 2;
     }
+}
+
+/// Returns true for a hold that lasts, and names no end.
+fn is_open(tenure: Tenure) -> bool {
+    tenure.to.is_none() && tenure.expiry.is_none()
 }
 
 fn is_crash(fault: &FaultEvent) -> bool {
