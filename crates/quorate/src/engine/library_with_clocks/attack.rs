@@ -8,8 +8,8 @@
 //! - The holder is cut off, so that it never hears that its key has gone to another node.
 //! - The nodes that have granted the key restart, and may have forgotten that. Some restart
 //!   again while they are still recovering.
-//! - The holder crashes, and may come back with what its disk says, or just in time for a late grant
-//!   that was meant for its earlier life.
+//! - The holder crashes, and may come back with what its disk says, or just in time for a late
+//!   grant that was meant for its earlier life.
 //! - A rival asks just before the hold ends.
 //!
 //! A *straggler* is an attack of its own: the holder calls just before its hold ends, and that
