@@ -17,6 +17,8 @@ from typing import Any
 
 _USES_CONNECTION = "uses a real socket or a pipe to another process"
 
+_STREAMS = (io.BufferedWriter, io.BufferedReader, io.BufferedRandom, io.FileIO)
+
 #: What tells one channel from another: its device and its inode.
 _Identity = tuple[int, int]
 
@@ -85,7 +87,8 @@ def effect_of_writing(thing: Any) -> str | None:
     # `makefile("rw")` returns this class, which does not reveal its descriptor.
     if cls is io.BufferedRWPair:
         return _USES_CONNECTION
-    if cls not in (io.BufferedWriter, io.BufferedReader, io.BufferedRandom, io.FileIO):
+    is_compressed = cls.__module__ in ("gzip", "bz2", "lzma") and issubclass(cls, io.IOBase)
+    if cls not in _STREAMS and not is_compressed:
         return None
 
     try:

@@ -545,6 +545,10 @@ class Declaration:
             for name in sorted(role.guarantees):
                 self.guarantees.append(offered[name].format(role.name))
 
+        # No failing call raises such an error, so its handlers may never have run.
+        if self.has_services and self.inspection.names_errors_of_packages():
+            self.guarantees.append("no stand-in for a client fails with an error of its package")
+
         if self.has_replay:
             self.guarantees += [
                 "replayed code does not depend on the order of sets, the values of ids, or the "

@@ -642,6 +642,17 @@ class Inspection:
                 message = f"{use.function or use.name} uses {forbidden.lstrip('_')}."
                 raise NeedsReplay(f"{message} {_MODULES[forbidden]}", use.place)
 
+    def names_errors_of_packages(self) -> bool:
+        """Returns true if the code names a class of exceptions that a package defines."""
+        values: list[Any] = []
+        for _, value in self.named:
+            values += value if type(value) is tuple else [value]
+        errors = [value for value in values if isinstance(value, type)]
+        return any(
+            issubclass(error, Exception) and self._is_of_package(error.__module__)
+            for error in errors
+        )
+
     def _is_of_package(self, module: str) -> bool:
         """Returns true unless a module is Python's, ours, a test tool's or the user's."""
         package = module.partition(".")[0]
@@ -827,7 +838,7 @@ def _refuse_stream(thing: Any, use: Use) -> None:
         streams = [thing.stdin]
     elif type(thing) is csv.DictWriter:
         return _refuse_stream(thing.writer, use)
-    elif type(thing).__module__ == "_csv":
+    elif type(thing).__module__ in ("_csv", "_pickle"):
         streams = [getattr(part, "__self__", None) for part in gc.get_referents(thing)]
 
     for stream in streams:

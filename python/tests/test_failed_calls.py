@@ -307,6 +307,21 @@ def test_code_that_only_cleans_up_need_not_make_progress_after_a_failed_call(wri
     assert verdict.proved and "no call fails" in verdict.assumes
 
 
+def test_a_proof_says_that_the_errors_of_a_package_were_not_tried(write):
+    file = write(
+        SHOP
+        + """
+import httpx
+
+async def pay(bank):
+    try: await bank.charge()
+    except httpx.TransportError: await bank.charge()
+"""
+    )
+    verdict = q.check(load(str(file), "Shop"))
+    assert "fails with an error of its package" in " ".join(str(verdict).split())
+
+
 def test_a_design_can_assume_that_no_call_fails():
     class Assuming(Retrying):
         assumes = ["no-failed-calls"]

@@ -477,14 +477,16 @@ def test_a_file_that_was_opened_before_the_check_stays_unchanged(tmp_path):
         ("os.open(PATH, os.O_WRONLY | os.O_CREAT)", "os.write(OUT, b'secret')"),
         ("codecs.open(PATH, 'w', 'utf8')", "OUT.write('secret')"),
         ("csv.DictWriter(open(PATH, 'w'), ['a'])", "OUT.writerow({'a': 'secret'})"),
+        ("gzip.open(PATH, 'wt')", "print('secret', file=OUT)"),
+        ("pickle.Pickler(open(PATH, 'wb'))", "OUT.dump('secret')"),
         ("sqlite3.connect(PATH, factory=Database)", "OUT.execute('create table secret (a)')"),
     ],
-    ids=["descriptor", "wrapper", "csv", "database"],
+    ids=["descriptor", "wrapper", "csv", "gzip", "pickle", "database"],
 )
 def test_a_file_stays_unchanged_behind_any_wrapper(opening, writing, write, tmp_path):
     path = tmp_path / "data"
     file = write(f"""
-        import codecs, csv, os, sqlite3
+        import codecs, csv, gzip, os, pickle, sqlite3
         class Database(sqlite3.Connection): pass
         PATH = {str(path)!r}
         OUT = {opening}
