@@ -38,6 +38,7 @@ from ._awaitables import Awaitable, running
 from ._declaration import head
 from ._errors import BUGS, Cancelled, Place, ProtocolError
 from ._event_loop import EventLoop, Task
+from ._failed_calls import is_failed_call
 from ._handlers import Call, Handlers
 from ._loop_timers import Timers
 from ._loop_waits import Resumable, Waits
@@ -676,7 +677,8 @@ class Live:
             error = None if task.cancelled() else task._exception
             if isinstance(error, ProtocolError | Cancelled):
                 raise error
-            if error is not None:
+            # The error of a failed call only ends its task, even if nobody awaits that.
+            if error is not None and not is_failed_call(error):
                 self._failed.append(task)
             return
 

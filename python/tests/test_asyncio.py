@@ -417,6 +417,8 @@ def test_a_cancellation_can_come_at_any_await(program):
     members = (
         "holds = False\ndef invariant_freed(self): return bool(self.suspended()) or not self.holds"
     )
+    # A release that fails would leave the flag set too.
+    members += "\nassumes = ['no-failed-calls']"
     careless = program(CLEANING.format("self.store.echo('release')"), members)
     assert q.check(careless).proved
     verdict = q.check(careless, set={"max_cancellations": 1})

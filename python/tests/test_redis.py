@@ -119,6 +119,9 @@ def test_watch_prevents_a_lost_update():
 @pytest.mark.parametrize("protocol", [2, 3])
 def test_replies_and_errors_are_those_of_redis_py(protocol):
     class Reader(Client):
+        # After a failed call, the client would send its increment again.
+        assumes = ["no-failed-calls"]
+
         async def on_input(self):
             client = patient(self.server, db=1, protocol=protocol)
             pipeline = client.pipeline().incr("a").hset("h", "k", "v").zadd("z", {"m": 1.5})
