@@ -93,8 +93,12 @@ pub(crate) fn check_liveness<P: Protocol>(
     // full model may be small although the one without faults is infinite.
     // And in a problem of one's own, the retries that pile up often have a short cycle among them.
     // The last attempt may never get to the full model, so with both reasons it gets two chances.
-    let reasons = [any_timeouts.duplicates, !any_timeouts.observes_inputs_and_outputs];
-    let sizes = &BRIEF_TRANSITIONS[..reasons.iter().filter(|holds| **holds).count()];
+    let has_own_problem = !any_timeouts.observes_inputs_and_outputs;
+    let sizes = match (any_timeouts.duplicates, has_own_problem) {
+        (true, true) => &BRIEF_TRANSITIONS[..],
+        (true, false) | (false, true) => &BRIEF_TRANSITIONS[..1],
+        (false, false) => &[],
+    };
     let brief = Vec::from_iter(sizes.iter().map(|size| [(); 2].map(|()| limits.brief(*size))));
     let attempts = brief.iter().map(<[_; 2]>::each_ref).chain([[&limits; 2]]);
     for [first, second] in attempts {
