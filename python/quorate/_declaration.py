@@ -17,6 +17,7 @@ To *refuse* a class is to raise `ProtocolError`.
 from __future__ import annotations
 
 import contextlib
+import contextvars
 import enum
 import inspect
 import itertools
@@ -544,6 +545,12 @@ class Declaration:
             role.guarantees = names & offered.keys()
             for name in sorted(role.guarantees):
                 self.guarantees.append(offered[name].format(role.name))
+
+        # Each handler begins in a new context. Whether a real one does depends on the framework.
+        named = (value for _, value in self.inspection.named)
+        has_variable = any(type(value) is contextvars.ContextVar for value in named)
+        if has_variable and "set" in self.inspection.attributes:
+            self.guarantees.append("no handler sees what start or another one sets in a ContextVar")
 
         # No failing call raises such an error, so its handlers may never have run.
         if self.has_services and self.inspection.names_errors_of_packages():

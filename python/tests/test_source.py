@@ -410,6 +410,15 @@ def test_the_default_of_a_context_variable_is_shared(save):
     assert "SEEN, which all processes share" in answer(imported(save(top + design)).Election)
 
 
+def test_a_proof_says_that_handlers_do_not_inherit_a_context(save):
+    top = "import contextvars\nLEADERS = contextvars.ContextVar('n', default=1)\n"
+    design = RIGHT.replace("self.me == 0", "self.me < LEADERS.get()").replace(
+        "def on_input", "def start(self): LEADERS.set(2)\n    async def on_input"
+    )
+    verdict = q.check(imported(save(top + design)).Election)
+    assert "sets in a ContextVar" in " ".join(str(verdict).split())
+
+
 def test_a_context_variable_keeps_the_value_from_its_import(save):
     top = "import contextvars\nLEADERS = contextvars.ContextVar('n', default=1)\nLEADERS.set(2)\n"
     design = RIGHT.replace("self.me == 0", "self.me < LEADERS.get()")

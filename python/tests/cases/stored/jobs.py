@@ -1,4 +1,4 @@
-"""Commit 2bf086be has saved `jobs.checkpoint`, when a choice without effect was still a step."""
+"""The design whose search commit 2bf086be has saved in `jobs.checkpoint`."""
 
 import quorate as q
 
