@@ -1,7 +1,9 @@
 //! Reading and writing a command's files, and detecting their format.
 
-use std::io::{Read, Write};
+use std::io::Read;
 use std::path::Path;
+
+use quorate_files::{Clash, ReadError};
 
 use crate::command_error::CommandError;
 use crate::output::OutputArgs;
@@ -31,7 +33,7 @@ impl InputFileFormat {
     /// Detects the format of the file at `path`.
     pub fn of(path: &Path) -> Self {
         let mut start = Vec::new();
-        let file = path.is_file().then(|| std::fs::File::open(path).ok()).flatten();
+        let file = path.is_file().then(|| quorate_files::open_text(path).ok()).flatten();
         file.and_then(|file| file.take(HEADER_MAX).read_to_end(&mut start).ok());
         let start = String::from_utf8_lossy(&start);
         if start.chars().take(64).collect::<String>().contains(DRIVE_SCHEMA) {
@@ -59,72 +61,45 @@ pub fn check_outputs(output: &OutputArgs, others: &[&Path]) -> Result<(), Comman
     Ok(())
 }
 
-/// Checks that `path` is writable and differs from `others`, without changing the file.
+/// Checks that `path` is writable and is neither a program nor one of `others`, without changing
+/// the file.
 ///
 /// # Errors
-/// If it cannot be written, or is one of `others`.
+/// If it cannot be written, or would destroy something.
 pub fn check_output(path: &Path, others: &[&Path]) -> Result<(), CommandError> {
-    let name = path.display();
-    if others.iter().any(|other| is_same_file(path, other)) {
-        return Err(CommandError::usage(format!("{name} is named twice: it would be overwritten")));
-    }
-    let existed = path.exists();
-    std::fs::OpenOptions::new()
-        .append(true)
-        .create(true)
-        .open(path)
-        .map_err(|error| CommandError::file(format!("{name} cannot be written: {error}")))?;
-    if !existed {
-        let _ = std::fs::remove_file(path);
-    }
-    Ok(())
+    Ok(quorate_files::check_output(path, others)?)
 }
 
-/// Returns true if two paths name the same regular file. A device may be named any number of times.
-fn is_same_file(a: &Path, b: &Path) -> bool {
-    let real = |path: &Path| {
-        // A file that does not exist yet is known by its folder and its name.
-        let in_folder = || {
-            let folder = std::path::absolute(path).ok()?.parent()?.canonicalize().ok()?;
-            Some(folder.join(path.file_name()?))
-        };
-        path.canonicalize().ok().or_else(in_folder).unwrap_or_else(|| path.to_path_buf())
-    };
-    real(a) == real(b) && (!a.exists() || a.is_file())
-}
-
-/// Writes a file.
+/// Creates or replaces a file.
 ///
 /// # Errors
-/// If it cannot be created or written.
+/// If it cannot be written. The old file is then unchanged.
 pub fn write(path: &Path, bytes: &[u8]) -> Result<(), CommandError> {
-    let failed =
-        |error| CommandError::file(format!("{} cannot be written: {error}", path.display()));
-    let mut file = std::fs::File::create(path).map_err(failed)?;
-    file.write_all(bytes).map_err(failed)
+    quorate_files::write(path, bytes).map_err(|why| Clash::Unwritable(path.into(), why).into())
 }
 
-/// Reads a file as UTF-8 text, or standard input if `path` is `-`.
+/// Reads a file as text, or standard input if `path` is `-`.
 ///
 /// # Errors
-/// If it cannot be read, is larger than 1 GiB, or is not UTF-8.
+/// If it cannot be read, is larger than 1 GiB, or is not text.
 pub fn read_text(path: &Path) -> Result<String, CommandError> {
-    let name = path.display();
-    let failed = |error| CommandError::file(format!("{name} cannot be read: {error}"));
-    let file: Box<dyn Read> = match path.as_os_str() == "-" {
-        true => Box::new(std::io::stdin()),
-        false => Box::new(std::fs::File::open(path).map_err(failed)?),
-    };
-    let mut bytes = Vec::new();
-    file.take(TEXT_MAX + 1).read_to_end(&mut bytes).map_err(failed)?;
-    if bytes.len() as u64 > TEXT_MAX {
-        return Err(CommandError::file(format!("{name} is too large: a file has at most 1 GiB")));
+    if path.as_os_str() == "-" {
+        return Ok(quorate_files::text_of(std::io::stdin(), path, TEXT_MAX)?);
     }
-    String::from_utf8(bytes).map_err(|error| {
-        let valid = &error.as_bytes()[..error.utf8_error().valid_up_to()];
-        let line = valid.iter().filter(|byte| **byte == b'\n').count() + 1;
-        let start = valid.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
-        let column = String::from_utf8_lossy(&valid[start..]).chars().count() + 1;
-        CommandError::file(format!("{name}:{line}:{column}: this is not text in UTF-8"))
-    })
+    Ok(quorate_files::read_text(path, TEXT_MAX)?)
+}
+
+impl From<Clash> for CommandError {
+    fn from(clash: Clash) -> Self {
+        match clash {
+            Clash::NamedTwice(_) | Clash::Source(_) => Self::usage(clash.to_string()),
+            Clash::Unwritable(..) => Self::file(clash.to_string()),
+        }
+    }
+}
+
+impl From<ReadError> for CommandError {
+    fn from(error: ReadError) -> Self {
+        Self::file(error.to_string())
+    }
 }

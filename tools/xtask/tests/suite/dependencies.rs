@@ -10,6 +10,7 @@ const LAYERS: [&str; 6] = ["model", "engines", "quorate", "front", "judge", "sto
 
 /// The crates that must know less than their layer allows, each with all of ours that it may use.
 const RESTRICTED: &[(&str, &[&str])] = &[
+    ("files", &[]),
     ("kernel", &["derive"]),
     ("protocols", &["kernel", "problems", "threshold"]),
     ("trace", &["kernel"]),
@@ -25,7 +26,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("prover", &[]),
     ("all-sizes", &["threshold"]),
     ("diagram", &["trace"]),
-    ("terminal", &["trace"]),
+    ("terminal", &["files", "trace"]),
     ("history", &[]),
     ("wal", &[]),
     ("transport", &[]),
