@@ -4,8 +4,8 @@ use std::fmt::{self, Display};
 
 use crate::consistency_model::ConsistencyModel;
 use crate::event::HistoryError;
+use crate::limits::StopReason;
 use crate::linearizability::{ViolationWitness, WitnessOrder};
-use crate::search::StopReason;
 use crate::transactions::{Anomaly, IsolationCertificate, IsolationLevel};
 
 /// What [`HistoryQuery::check`](crate::HistoryQuery::check) has found out.
@@ -117,8 +117,7 @@ impl Display for Outcome {
             }
             Self::Inconclusive(Contradictory(error)) => write!(out, "line {error}"),
             Self::Inconclusive(Vacuous(why)) => write!(out, "the history is vacuous: {why}"),
-            Self::Inconclusive(Stopped(StopReason::Memory)) => out.write_str("stopped by --memory"),
-            Self::Inconclusive(Stopped(_)) => out.write_str("stopped by --budget"),
+            Self::Inconclusive(Stopped(why)) => write!(out, "stopped by {}", why.option()),
             Self::Inconclusive(Defect(why)) => write!(out, "Quorate has a defect: {why}"),
         }
     }

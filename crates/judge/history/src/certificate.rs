@@ -1,8 +1,10 @@
 //! The evidence for a verdict, in the form that is saved, and its verification.
 
+use quorate_files::excerpt;
 use serde::{Deserialize, Serialize};
 
 use crate::answer::{Answer, Outcome, Proof, Violation};
+use crate::conditional_put::CONDITIONAL_PUT;
 use crate::consistency_model::ConsistencyModel;
 use crate::history::History;
 use crate::linearizability::operations_by_key;
@@ -13,7 +15,86 @@ use crate::vacuity_and_coverage::vacuity_reason;
 use crate::{sequential, verify};
 
 const SCHEMA: &str = "quorate/certificate";
-const VERSION: u32 = 2;
+
+/// The first version with the fields of today.
+const FIRST_READABLE_VERSION: u32 = 2;
+
+/// Since this version, the puts that are answered with an error are operations, and are checked.
+const VERSION_WITH_CONDITIONAL_PUTS: u32 = 3;
+
+/// Returns the version since which the check of this history has not changed. A certificate gets
+/// that version, so that it stays valid for as many programs as possible.
+fn version_for(recording: &Recording) -> u32 {
+    if recording.operations().iter().any(|operation| operation.call.name == CONDITIONAL_PUT) {
+        VERSION_WITH_CONDITIONAL_PUTS
+    } else {
+        FIRST_READABLE_VERSION
+    }
+}
+
+/// Returns true if these are the names of the object of a history, and of `asked`.
+fn is_question(
+    (object, level): (&str, &str),
+    recording: &Recording,
+    asked: ConsistencyModel,
+) -> bool {
+    object == recording.object().name()
+        && ConsistencyModel::named(level).map(ConsistencyModel::level) == Some(asked.level())
+}
+
+/// What every version of a certificate has: the question, and the verdict that it claims.
+#[derive(Clone, PartialEq, Eq, Debug, Deserialize)]
+pub struct CertificateHeader {
+    /// The version of the file, and of the check that wrote it.
+    pub version: u32,
+    /// The name of the object's type.
+    pub object: String,
+    /// The name of the level, as `--consistency` takes it.
+    pub level: String,
+    /// It is `holds` or `violated`.
+    pub verdict: String,
+}
+
+impl CertificateHeader {
+    /// Reads the header from the JSON of a certificate, its version first.
+    ///
+    /// # Errors
+    ///
+    /// Returns what to say after the name of the file, if this is no certificate or a newer one.
+    pub fn read(json: &str) -> Result<Self, String> {
+        #[derive(Deserialize)]
+        struct Kind {
+            schema: String,
+            version: u32,
+        }
+
+        let invalid = |why: &str| format!("is no certificate of a history: {}", excerpt(why));
+        let Kind { schema, version } =
+            serde_json::from_str(json).map_err(|why| invalid(&why.to_string()))?;
+        if schema != SCHEMA {
+            return Err(invalid(&format!("it is a {schema}")));
+        } else if version > VERSION_WITH_CONDITIONAL_PUTS {
+            return Err(format!(
+                "has version {version}, and this program knows those up to \
+                {VERSION_WITH_CONDITIONAL_PUTS}: install a later Quorate, or judge the history again"
+            ));
+        }
+        serde_json::from_str(json).map_err(|why| invalid(&why.to_string()))
+    }
+
+    /// Returns true if it is about the object of this history, at this level.
+    #[must_use]
+    pub fn is_about(&self, recording: &Recording, level: ConsistencyModel) -> bool {
+        is_question((&self.object, &self.level), recording, level)
+    }
+
+    /// Returns true if the check of this history has changed since the certificate was written.
+    /// Its evidence then shows nothing, and the history must be judged anew.
+    #[must_use]
+    pub fn is_outdated(&self, recording: &Recording) -> bool {
+        self.version < version_for(recording)
+    }
+}
 
 /// The evidence for the verdict on one history. docs/reference/consistency-models.md describes its
 /// JSON.
@@ -92,7 +173,7 @@ impl Certificate {
         };
         let [schema, object, level, verdict] =
             [SCHEMA, object.name(), level, answer.outcome.word()].map(String::from);
-        Some(Self { schema, version: VERSION, object, level, verdict, operations })
+        Some(Self { schema, version: version_for(recording), object, level, verdict, operations })
     }
 
     /// Checks it against a history that `query` has read. An order is replayed without any search.
@@ -103,14 +184,12 @@ impl Certificate {
     pub fn verify(&self, query: &HistoryQuery, recording: &Recording) -> Result<(), String> {
         let (level, holds) =
             (query.level(recording).map_err(|it| it.message)?, self.verdict == "holds");
-        if (&*self.schema, self.version) != (SCHEMA, VERSION)
+        let version = version_for(recording);
+        if (&*self.schema, self.version) != (SCHEMA, version)
             || !holds && self.verdict != "violated"
         {
-            return Err(format!("it is no {SCHEMA} of version {VERSION}"));
-        } else if self.object != recording.object().name()
-            || ConsistencyModel::named(&self.level).map(ConsistencyModel::level)
-                != Some(level.level())
-        {
+            return Err(format!("it is no {SCHEMA} of version {version}"));
+        } else if !is_question((&self.object, &self.level), recording, level) {
             return Err(format!("it is about the model {} at {}", self.object, self.level));
         }
         // The evidence must not say more than the whole history does.

@@ -5,9 +5,11 @@ use std::collections::BTreeMap;
 use crate::abbreviate::format_value;
 use crate::answer::InconclusiveReason::{Contradictory, Defect, Stopped, Undecided, Vacuous};
 use crate::answer::{Answer, Outcome, Proof, Violation, WeakerLevels};
+use crate::conditional_put::{CONDITIONAL_PUT, PutError};
 use crate::consistency_model::{ConsistencyModel, OperationConsistency};
 use crate::event::HistoryError;
 use crate::history::{History, Operation, REFUSED_CAS};
+use crate::limits::Limits;
 use crate::linearizability::{
     Verdict, ViolationWitness, WitnessMinimality, check_with_initial_values,
 };
@@ -15,7 +17,6 @@ use crate::object_type::ObjectType;
 use crate::parse::is_plain_write;
 use crate::query::HistoryQuery;
 use crate::recording::{Content, Recording};
-use crate::search::Limits;
 use crate::sequential;
 use crate::transactions::{
     self, Anomaly, IsolationLevel, Precedence, Ranking, TransactionOutcome, Transactions,
@@ -93,7 +94,17 @@ impl HistoryQuery {
         if matches!(answer.outcome, Outcome::Holds(_))
             && let Some(why) = self.all_writes_failed(recording)
         {
-            answer.outcome = Outcome::Inconclusive(Vacuous(why));
+            // If a limit has stopped the check behind that reason, the reason is not known.
+            answer.outcome =
+                Outcome::Inconclusive(self.limits.reached().map_or(Vacuous(why), Stopped));
+        }
+        if let Outcome::Violated(Violation::Operations(witness, _)) = &answer.outcome
+            && self.limits.shrinks
+            && witness.minimality != WitnessMinimality::Minimal
+            && recording.object().invariant().is_none()
+            && let Some(why) = self.limits.reached()
+        {
+            answer.notes.push(format!("{} ended the search for a minimal violation", why.option()));
         }
         answer.unchecked = unchecked_aspects(recording);
         answer.notes.extend(match answer.outcome {
@@ -164,6 +175,10 @@ impl HistoryQuery {
     fn check_order(&self, recording: &Recording) -> Result<Answer, HistoryError> {
         let (level, source) = (self.level(recording)?, &recording.source);
         let of = |outcome| Answer::new(level, outcome);
+        if let Some(why) = self.limits.reached() {
+            return Ok(of(Outcome::Inconclusive(Stopped(why))));
+        }
+
         let mut answer = match (vacuity_reason(&recording.content), &recording.content) {
             (Some(why), _) => of(Outcome::Inconclusive(Vacuous(why))),
             (_, Content::Transactions(all)) => self.check_transactions(all, level),
@@ -365,6 +380,9 @@ impl HistoryQuery {
             }
             _ => return None,
         };
+        if limits.bytes_left() < history.bytes() {
+            return Some(why);
+        }
         let mut other = History { object, ..history.clone() };
         let added = other
             .operations
@@ -400,7 +418,13 @@ impl HistoryQuery {
             }
             Content::Operations(history) => {
                 let is_open = |one: &Operation| is_write(one) && one.returned.is_none();
-                let is_refused = |one: &Operation| one.call.output == Some(Value::Bool(false));
+                let is_refused = |one: &Operation| {
+                    one.call.output == Some(Value::Bool(false))
+                        || one
+                            .call
+                            .conditional_put()
+                            .is_some_and(|put| put.error != PutError::Maybe)
+                };
                 let mut writes = history.operations.iter().filter(|one| is_write(one));
                 writes.all(|one| is_open(one) || is_refused(one)).then_some(())?;
                 (!has_moved_money(history)).then_some(())?;
@@ -438,6 +462,6 @@ fn is_write(one: &Operation) -> bool {
     let (name, steps) = (&*one.call.name, one.call.input.as_list().unwrap_or_default());
     let is_send = |step: &Value| matches!(step.as_list(), Some([_, _, _]));
     is_plain_write(name) && one.call.input != Value::Nil
-        || matches!(name, "cas" | REFUSED_CAS | "add" | "acquire" | "send")
+        || matches!(name, "cas" | REFUSED_CAS | CONDITIONAL_PUT | "add" | "acquire" | "send")
         || name == "txn" && steps.iter().any(is_send)
 }

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::fmt::{self, Display};
 
 use crate::abbreviate::abbreviate;
+use crate::limits::StopReason;
 use crate::value::Value;
 
 /// The type of a history event, as in Jepsen: an invocation or one of three kinds of completion.
@@ -104,8 +105,15 @@ impl HistoryError {
 pub enum ReadError {
     /// It is no history.
     Invalid(HistoryError),
-    /// It needs more memory than it may have.
+    /// It needs more memory or time than it may have. [`Limits::reached`](crate::Limits::reached)
+    /// tells if it is time.
     TooLarge,
+}
+
+impl From<StopReason> for ReadError {
+    fn from(_: StopReason) -> Self {
+        Self::TooLarge
+    }
 }
 
 impl From<HistoryError> for ReadError {

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::fmt::{self, Display};
 
+use crate::conditional_put::ConditionalPut;
 use crate::object_type::ObjectType;
 use crate::search::RealTimeInterval;
 use crate::value::Value;
@@ -83,6 +84,9 @@ impl Display for OperationCall {
         if let (REFUSED_CAS, Some([old, new])) = (&*self.name, self.input.as_list()) {
             return write!(out, "cas {old} to {new} = false");
         }
+        if let Some(ConditionalPut { version, value, error }) = self.conditional_put() {
+            return write!(out, "put {value} at version {version} = {}", error.as_str());
+        }
         out.write_str(&self.name)?;
         if let Some((old, new)) = self.cas_operands() {
             return write!(out, " {old} to {new}");
@@ -149,6 +153,14 @@ impl History {
     /// Returns all operations, with those that failed last.
     pub(crate) fn all(&self) -> impl Iterator<Item = &Operation> + Clone {
         self.operations.iter().chain(&self.failed)
+    }
+
+    /// Returns about how many bytes a copy of it takes.
+    pub(crate) fn bytes(&self) -> usize {
+        let values = |call: &OperationCall| {
+            call.input.bytes() + call.output.as_ref().map_or(0, Value::bytes)
+        };
+        self.all().map(|operation| size_of::<Operation>() + values(&operation.call)).sum()
     }
 
     /// Gives each event the position that `positions` has at its present one.

@@ -1,5 +1,6 @@
 //! Tells the type of an object by the names of its operations, and by what its reads return.
 
+use crate::conditional_put::CONDITIONAL_PUT;
 use crate::event::HistoryError;
 use crate::history::{History, Operation};
 use crate::object_type::ObjectType;
@@ -36,6 +37,7 @@ pub(crate) fn with_keys(history: &History) -> Result<ObjectType, HistoryError> {
     };
     Ok(match () {
         () if has(&["broadcast"]) => ObjectType::Broadcast,
+        () if has(&[CONDITIONAL_PUT]) => ObjectType::Versioned,
         () if has(&["transfer"]) => ObjectType::Bank,
         () if has(&["enqueue", "dequeue", "drain"]) => ObjectType::Queue,
         () if has(&["push", "pop"]) => ObjectType::Stack,

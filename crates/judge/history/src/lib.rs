@@ -29,10 +29,12 @@ mod abbreviate;
 mod answer;
 mod certificate;
 mod check;
+mod conditional_put;
 mod consistency_model;
 mod event;
 mod history;
 mod infer_object;
+mod limits;
 mod linearizability;
 mod model;
 mod models;
@@ -60,10 +62,11 @@ pub mod workloads;
 
 pub use abbreviate::abbreviate;
 pub use answer::{Answer, InconclusiveReason, Outcome, Proof, Violation, WeakerLevels};
-pub use certificate::Certificate;
+pub use certificate::{Certificate, CertificateHeader};
 pub use consistency_model::{ConsistencyModel, OperationConsistency};
 pub use event::{EventType, HistoryError, HistoryEvent, OperationName, ReadError};
 pub use history::{History, Operation, OperationCall, REFUSED_CAS};
+pub use limits::{Limits, StopReason};
 pub use linearizability::{
     ConsistencyCheckResult, Verdict, ViolationWitness, WitnessMinimality, WitnessOrder,
     check_linearizability, check_with_model,
@@ -74,8 +77,8 @@ pub use parse::{FieldMap, HistoryFormat, ParsedEvents, Source, parse_events};
 pub use query::HistoryQuery;
 pub use recording::{Content, Recording};
 pub use search::{
-    Limits, LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval,
-    SequentialSpecification, StopReason, search,
+    LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval, SequentialSpecification,
+    search,
 };
 pub use timeline::draw_timeline;
 pub use vacuity_and_coverage::OperationCounts;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::conditional_put::{CONDITIONAL_PUT, PutError};
 use crate::event::HistoryError;
 use crate::history::{History, Operation, OperationCall, REFUSED_CAS};
 use crate::object_type::ObjectType;
@@ -293,6 +294,10 @@ fn check_argument(
     let is_nil = *input == Value::Nil;
     let (fits, wanted) = match (object, &**name) {
         (ObjectType::Versioned, "read") => (is_nil || is_pair(input), "nil"),
+        (_, CONDITIONAL_PUT) => (
+            versioned(input).is_some() && !matches!(input.as_list(), Some([Value::Nil, _])),
+            "[version value]",
+        ),
         (ObjectType::Versioned, _) => {
             (versioned(input).is_some_and(|it| name != "cas" || is_pair(it)), "[version value]")
         }
@@ -341,6 +346,7 @@ fn check_result(
         (is_acknowledgement(output) || output == input, matches!(output, Value::Bool(_)));
     let fits = match (object, &**name) {
         (ObjectType::Versioned, "read") => *output == Value::Nil || versioned(output).is_some(),
+        (_, CONDITIONAL_PUT) => PutError::named(output).is_some(),
         (ObjectType::Versioned, _) => versioned(output) == versioned(input),
         (ObjectType::Log, "read") => matches!(output, Value::Nil | Value::List(_)),
         (ObjectType::Set, "read") => matches!(output, Value::Nil | Value::List(_) | Value::Set(_)),

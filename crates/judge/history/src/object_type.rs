@@ -1,5 +1,6 @@
 //! The built-in object types that a history can be checked against, and their initial values.
 
+use crate::conditional_put::CONDITIONAL_PUT;
 use crate::value::Value;
 
 /// Defines [`ObjectType`] from one list of variants, each with its name and description.
@@ -112,7 +113,8 @@ impl ObjectType {
     pub(crate) const fn operations(self) -> &'static [&'static str] {
         match self {
             Self::Register => &["read", "write"],
-            Self::Cas | Self::Versioned => &["read", "write", "cas"],
+            Self::Cas => &["read", "write", "cas"],
+            Self::Versioned => &["read", "write", "cas", CONDITIONAL_PUT],
             Self::Registers | Self::Lists => &["txn"],
             Self::Kv => &["read", "write", "cas", "delete", "append"],
             Self::Log => &["read", "append"],

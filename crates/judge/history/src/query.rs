@@ -6,11 +6,11 @@ use std::io::Read;
 use crate::consistency_model::ConsistencyModel;
 use crate::event::{HistoryError, ReadError};
 use crate::history::History;
+use crate::limits::Limits;
 use crate::object_type::{InitialValue, ObjectType};
 use crate::pairing::Pairing;
 use crate::parse::{self, FieldMap, HistoryFormat, ReadOptions, Source};
 use crate::recording::{Content, Recording};
-use crate::search::Limits;
 use crate::transactions::{TransactionsBuilder, has_steps};
 use crate::value::Value;
 
@@ -42,16 +42,21 @@ impl Default for HistoryQuery {
 }
 
 impl HistoryQuery {
-    /// Reads a history in one pass, so it may come from a pipe.
+    /// Reads a history in one pass, so it may come from a pipe. It is in UTF-8, unless a byte order
+    /// mark says UTF-16.
     ///
     /// # Errors
     ///
-    /// Fails if docs/reference/history-formats.md does not define it, or it needs more than
-    /// `limits.bytes`.
+    /// Fails if docs/reference/history-formats.md does not define it, or a limit is reached.
     pub fn read(&self, mut file: impl Read) -> Result<Recording, ReadError> {
         let (mut pairing, mut history) = (Pairing::default(), History::EMPTY);
         let (mut table, mut object, mut bytes) = (TransactionsBuilder::default(), self.object, 0);
+        let mut events = 0;
         let mut source = parse::read(&mut file, &self.read_options(), &mut |event| {
+            events += 1;
+            if let Some(why) = self.limits.reached_at(events) {
+                return Err(why.into());
+            }
             let Some((one, has_failed)) = pairing.add(event)? else { return Ok(()) };
             object = object.or_else(|| has_steps(&one.call.input).then_some(ObjectType::Registers));
             if object.is_some_and(ObjectType::has_transactions) {
@@ -76,6 +81,9 @@ impl HistoryQuery {
         }
         bytes *= orders.len() + 1;
         for (order, positions) in orders {
+            if let Some(why) = self.limits.reached() {
+                return Err(why.into());
+            }
             let (mut history, mut table) = (history.clone(), table.clone());
             history.reorder(&positions);
             table.reorder(&positions);
@@ -86,7 +94,7 @@ impl HistoryQuery {
 
     fn read_options(&self) -> ReadOptions {
         let (map, initial) = (self.map.clone(), self.initial.clone());
-        ReadOptions { format: self.format, map, initial, bytes_max: self.limits.bytes }
+        ReadOptions { format: self.format, map, initial, limits: self.limits }
     }
 
     /// Builds a recording from the operations of a file, some of which may be in `table` already.

@@ -2,11 +2,11 @@
 
 use crate::answer::Outcome;
 use crate::history::{History, Operation};
+use crate::limits::Limits;
 use crate::object_type::{InitialValue, ObjectType};
 use crate::parse::HistoryFormat;
 use crate::query::HistoryQuery;
 use crate::recording::{Content, Recording};
-use crate::search::Limits;
 use crate::vacuity_and_coverage::{unchecked_results, unwritten_value};
 use crate::value::Value;
 
@@ -17,6 +17,10 @@ impl HistoryQuery {
     /// Returns the notes on `--initial` and `--model` for a history that is violated. Each
     /// has been tried.
     pub(crate) fn remedies(&self, recording: &Recording) -> Vec<String> {
+        if self.limits.reached().is_some() {
+            return Vec::new();
+        }
+
         let initial = (self.initial == InitialValue::Default).then(|| self.other_start(recording));
         let model = match &recording.content {
             Content::Operations(history) if self.object.is_none() => {
@@ -68,6 +72,14 @@ impl HistoryQuery {
             ),
             _ => return None,
         };
+        // Only lists or maps can be balances, and a copy of a long history takes time and memory.
+        let has_balances =
+            |one: &Operation| matches!(one.call.output, Some(Value::List(_) | Value::Map(_)));
+        let may_fit = object != ObjectType::OverdraftBank || history.all().any(has_balances);
+        if !may_fit || self.limits.bytes_left() < history.bytes() {
+            return None;
+        }
+
         let other = History { object, ..history.clone() };
         // Duplicates in a set are not stale, but only unchecked by the other model.
         let is_hidden = object == ObjectType::GSet && !unchecked_results(&other).is_empty();

@@ -1,5 +1,6 @@
 //! The interface between the linearizability checker and the subhistory of one key.
 
+use crate::limits::Limits;
 use crate::search::{RealTimeInterval, SequentialSpecification};
 
 /// The outcome of a linearizability check by a polynomial algorithm, without a search.
@@ -35,7 +36,8 @@ pub(crate) trait KeySubhistory {
 
     /// Checks this key's operations for linearizability without a search, if their values allow it,
     /// for example by being unique.
-    fn fast_path(&self) -> FastLinearizabilityResult {
+    fn fast_path(&self, limits: Limits) -> FastLinearizabilityResult {
+        let _ = limits;
         FastLinearizabilityResult::NotApplicable
     }
 

@@ -41,7 +41,7 @@ pub fn draw_timeline(operations: &[&Operation]) -> String {
     let last = open.map(|at| starts[at] + width(at)).max().unwrap_or(0).max(column + 2);
     let mut lanes: Vec<(String, Vec<usize>)> = Vec::new();
     for (at, operation) in operations.iter().enumerate() {
-        let name = operation.process.to_string();
+        let name = abbreviate(&operation.process.to_string(), LABEL_MAX).into_owned();
         // A process that continues after an indeterminate operation gets an additional lane.
         let closed = |lane: &[usize]| lane.iter().all(|at| ends[*at].is_some());
         match lanes.iter_mut().find(|(known, lane)| *known == name && closed(lane)) {

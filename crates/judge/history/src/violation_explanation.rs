@@ -21,11 +21,16 @@ impl ViolationWitness {
         let explainer = ViolationExplainer { witness: self, history };
         let first_failure = self.first_failure.and_then(|at| history.operations.get(at));
         let shown = self.operations.iter().filter_map(|at| history.operations.get(*at));
+        let no_order = || match first_failure {
+            Some(failure) => format!("{}: {NO_ORDER}", describe_operation(failure)),
+            None => NO_ORDER.into(),
+        };
+
         // The sentences about single values hold only of an object that begins empty.
         if initial.known() != Some(&Value::Nil) {
             return first_failure
                 .and_then(|one| explainer.explain_possible_states(one))
-                .unwrap_or_else(|| NO_ORDER.into());
+                .unwrap_or_else(no_order);
         }
         shown
             .chain(first_failure)
@@ -35,7 +40,8 @@ impl ViolationWitness {
             .or_else(|| explainer.explain_lock_counts(first_failure?))
             .or_else(|| explainer.explain_misplaced_element())
             .or_else(|| explainer.explain_possible_states(first_failure?))
-            .unwrap_or_else(|| NO_ORDER.into())
+            .or_else(|| explainer.explain_stale_read(first_failure?))
+            .unwrap_or_else(no_order)
     }
 
     /// Returns the history indices of its operations and of a write of each value that they read,
@@ -246,7 +252,7 @@ impl ViolationExplainer<'_> {
                 _ => None,
             };
             let what = what.filter(|_| before(put, one) && stays(put, one))?;
-            Some(format!("line {} (process {}): {what}", one.line, one.process))
+            Some(format!("line {} (process {}): {what}", one.line, short(&one.process)))
         };
         let is_put = |put: &&Operation| is(put, "add") || is(put, "enqueue");
         let inside =
@@ -256,6 +262,36 @@ impl ViolationExplainer<'_> {
             let failure = all.get(self.witness.first_failure?)?;
             all.iter().filter(is_put).find_map(|put| explain(put, failure))
         })
+    }
+
+    /// Explains a read of a value that was written only once, and replaced before the read began.
+    fn explain_stale_read(&self, read: &Operation) -> Option<String> {
+        let (all, value) = (&self.history.operations, read.call.output.as_ref()?);
+        let has_appends = || all.iter().any(|other| other.call.name == "append");
+        if !read.call.is_read()
+            || observed_values(self.history.object, read).is_empty()
+            || has_appends()
+        {
+            return None;
+        }
+        let mut writes =
+            all.iter().filter(|other| self.same_key(other) && other.call.written() == Some(value));
+        let (Some(write), None) = (writes.next(), writes.next()) else { return None };
+
+        let precedes = |early: &Operation, late: &Operation| {
+            early.returned.is_some_and(|returned| returned < late.invoked)
+        };
+        let mut shown = self.witness.operations.iter().map(|at| &all[*at]);
+        let newer = shown.find(|other| {
+            other.call.written().is_some() && precedes(write, other) && precedes(other, read)
+        })?;
+        Some(format!(
+            "{}: the read is stale, since line {} had overwritten the {} of line {}",
+            describe_operation(read),
+            newer.line,
+            short(value),
+            write.line
+        ))
     }
 
     /// Names up to three states that the object could have been in when the failing operation
@@ -306,7 +342,7 @@ fn short(value: &impl Display) -> String {
 }
 
 fn describe_operation(one: &Operation) -> String {
-    format!("line {} (process {}, {})", one.line, one.process, short(&one.call))
+    format!("line {} (process {}, {})", one.line, short(&one.process), short(&one.call))
 }
 
 fn times(count: usize) -> String {

@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 
 use crate::answer::{Answer, Outcome, Violation};
 use crate::history::{History, Operation, OperationCall, REFUSED_CAS};
+use crate::limits::{Limits, halve_time};
 use crate::linearizability::{ViolationWitness, WitnessMinimality};
 use crate::object_type::ObjectType;
 use crate::parse::{FieldMap, HistoryFormat};
 use crate::query::HistoryQuery;
 use crate::recording::{Content, Recording};
-use crate::search::Limits;
 use crate::transactions::{Transaction, TransactionOutcome, TransactionStep};
 use crate::value::Value;
 use crate::value_shapes::{observed_values, written_values};
@@ -22,13 +22,18 @@ impl HistoryQuery {
     /// Returns the text of a small history that has the violation of `answer`, if there is one.
     ///
     /// The text has been read again and found violated, with the same object, level and initial
-    /// value. It is JSON if the file was, dbcop's if that had no times, and else EDN.
+    /// value. It is JSON if the file was, dbcop's if that had no times, and else EDN. There is none
+    /// if a limit is reached before that.
     #[must_use]
     pub fn witness(&self, recording: &Recording, answer: &Answer) -> Option<String> {
         let (Outcome::Violated(violation), format) = (&answer.outcome, recording.source.format)
         else {
             return None;
         };
+        if self.limits.reached().is_some() {
+            return None;
+        }
+
         let text = match (violation, &recording.content) {
             (Violation::Anomaly(anomaly), _) if !format.has_real_time() => dbcop(&anomaly.witness),
             (Violation::Anomaly(anomaly), Content::Transactions(_)) => {
@@ -43,16 +48,23 @@ impl HistoryQuery {
             {
                 let is_same = |part: &History| {
                     self.check_workload(part).to_string() == *reason
-                        && self.is_violated(&events(part, format), self.object)
+                        && self.is_violated_as_text(part, format)
                 };
-                events(&history.shrunk(|_| false, is_same), format)
+                events(&history.shrunk(|_| false, is_same, self.limits), format)
             }
             (Violation::Operations(witness, _), Content::Operations(history)) => {
-                events(&self.with_causes(history, witness, format), format)
+                events(&self.with_causes(recording, history, witness), format)
             }
             (Violation::Operations(..), Content::Transactions(_)) => return None,
         };
         self.is_violated(&text, Some(recording.object())).then_some(text)
+    }
+
+    /// Returns true if these operations are found violated once they are written and read again.
+    fn is_violated_as_text(&self, part: &History, format: HistoryFormat) -> bool {
+        // The text, and the history that is read from it, each take about as much as the part.
+        self.limits.bytes_left() / 2 > part.bytes()
+            && self.is_violated(&events(part, format), self.object)
     }
 
     fn is_violated(&self, text: &str, object: Option<ObjectType>) -> bool {
@@ -65,9 +77,9 @@ impl HistoryQuery {
     /// Returns the operations that were shown, and as many others as make all but the last legal.
     fn with_causes(
         &self,
+        recording: &Recording,
         history: &History,
         witness: &ViolationWitness,
-        format: HistoryFormat,
     ) -> History {
         let is_enough = witness.minimality != WitnessMinimality::RecentOnly;
         let last =
@@ -105,16 +117,21 @@ impl HistoryQuery {
                 element(history.object, one).is_none() && !one.call.is_read()
             }
         };
-        let is_violated = |part: &History| self.is_violated(&events(part, format), self.object);
+        let is_violated = |part: &History| self.is_violated_as_text(part, recording.source.format);
         let fails_earlier = |part: &History| {
             let mut earlier = part.clone();
             for one in earlier.operations.iter_mut().filter(|one| one.returned >= last) {
                 (one.returned, one.call.output) = (None, None);
             }
-            self.is_violated(&events(&earlier, format), Some(history.object))
+            let query = Self { object: Some(history.object), ..self.clone() };
+            matches!(query.outcome_of(&recording.with_history(earlier)), Some(Outcome::Violated(_)))
         };
         let is_first = !fails_earlier(&whole);
-        whole.shrunk(is_needed, |part| is_violated(part) && !(is_first && fails_earlier(part)))
+        whole.shrunk(
+            is_needed,
+            |part| is_violated(part) && !(is_first && fails_earlier(part)),
+            self.limits,
+        )
     }
 }
 
@@ -156,6 +173,7 @@ impl History {
         &self,
         is_needed: impl Fn(&Operation) -> bool,
         is_same: impl Fn(&Self) -> bool,
+        limits: Limits,
     ) -> Self {
         let unit = |one: &Operation| element(self.object, one).cloned().ok_or(one.invoked);
         let part = |units: &[_]| {
@@ -163,7 +181,9 @@ impl History {
         };
         let mut units = Vec::from_iter(BTreeSet::from_iter(self.all().map(unit)));
         let (started, mut width, mut at) = (Instant::now(), units.len(), 0);
-        while width > 0 && started.elapsed() < SHRINK_TIME {
+        // The other half of the time is for checking the result.
+        let limits = halve_time(limits);
+        while width > 0 && started.elapsed() < SHRINK_TIME && limits.reached().is_none() {
             let fewer = [&units[..at], &units[units.len().min(at + width)..]].concat();
             if is_same(&part(&fewer)) {
                 units = fewer

@@ -1,29 +1,102 @@
-//! The simulated disk of a node: a private working directory, created anew for each run.
+//! The simulated disk of a node: its own copy of the current folder, made anew for each run.
 
-use std::fs;
-use std::io;
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::io::{self, ErrorKind, Read};
 use std::os::unix::fs::symlink;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use quorate_history::Limits;
 use tempfile::TempDir;
 
-/// A temporary directory with a symlink to each entry of the current directory. A node finds its
-/// program and libraries under their usual names, while the files that it creates are private.
-pub(crate) struct NodeDisk(TempDir);
+use crate::interruption::Interruption;
+use crate::working_folder::{DISK_PREFIX, Entry, WorkingFolder};
+
+/// The bytes that are copied between two looks at the limits.
+const CHUNK_BYTES: u64 = 8 << 20;
+
+/// The working directory of a node. It lies within a temporary folder, so that `..` is private too.
+pub(crate) struct NodeDisk {
+    path: PathBuf,
+    _parent: TempDir,
+}
 
 impl NodeDisk {
-    /// Creates a node's private working directory, which holds only a symlink to each entry of the
-    /// current directory.
-    pub(crate) fn new() -> io::Result<Self> {
-        let folder = TempDir::with_prefix("quorate-node-")?;
-        for entry in fs::read_dir(std::env::current_dir()?)? {
-            let entry = entry?;
-            symlink(entry.path(), folder.path().join(entry.file_name()))?;
+    pub(crate) fn new(folder: &WorkingFolder, limits: &Limits) -> Result<Self, Interruption> {
+        let parent = TempDir::with_prefix(DISK_PREFIX)?;
+        let path = parent.path().join(folder.root.file_name().unwrap_or("root".as_ref()));
+        fs::create_dir(&path)?;
+
+        for (name, entry) in &folder.entries {
+            Interruption::check(limits)?;
+            let (original, copy) = (folder.root.join(name), path.join(name));
+            match entry {
+                Entry::Folder => fs::create_dir(copy)?,
+                Entry::Copy => copy_file(&original, &copy, limits)
+                    .map_err(|why| why.about(&format!("{} cannot be copied:", name.display())))?,
+                Entry::InnerLink(target) => symlink(path.join(target), copy)?,
+                Entry::Program => {
+                    fs::create_dir_all(copy.parent().unwrap_or(&path))?;
+                    symlink(original, copy)?;
+                }
+            }
         }
-        Ok(Self(folder))
+
+        // Node.js also looks for packages in the folders above a script. There it finds those that
+        // are not copied, while whatever a node writes to `./node_modules` stays on its own disk.
+        let mut packages = folder.left_out.iter().map(|name| folder.root.join(name));
+        let above = folder.root.ancestors().skip(1).map(|ancestor| ancestor.join("node_modules"));
+        let packages = packages.find(|name| name.ends_with("node_modules"));
+        if let Some(packages) = packages.into_iter().chain(above).find(|name| name.is_dir()) {
+            symlink(packages, parent.path().join("node_modules"))?;
+        }
+        Ok(Self { path, _parent: parent })
     }
 
     pub(crate) fn path(&self) -> &Path {
-        self.0.path()
+        &self.path
     }
+
+    /// Returns `command` as a node on this disk gets it, so that its paths lead to the same files.
+    pub(crate) fn command(&self, folder: &WorkingFolder, command: &[String]) -> Vec<OsString> {
+        let translate = |(at, argument): (usize, &String)| {
+            let (option, value) = match argument.find('=').filter(|_| argument.starts_with('-')) {
+                Some(end) => argument.split_at(end + 1),
+                None => ("", argument.as_str()),
+            };
+            let (path, is_program) = (Path::new(value), at == 0 && value.contains('/'));
+
+            // A program in a folder that was left out may need the rest of it, as Python in a
+            // virtual environment does. So it runs where it is.
+            let original = folder.root.join(path);
+            let translated = match original.strip_prefix(&folder.root) {
+                _ if value.starts_with("../") => original,
+                Ok(name) if is_program && folder.is_left_out(name) => original,
+                Ok(name) if path.is_absolute() && !folder.is_left_out(name) => self.path.join(name),
+                _ => path.into(),
+            };
+            OsString::from_iter([option.as_ref(), translated.as_os_str()])
+        };
+        command.iter().enumerate().map(translate).collect()
+    }
+}
+
+/// Copies a file with its permissions and its time, by which compilers tell what is up to date.
+fn copy_file(original: &Path, copy: &Path, limits: &Limits) -> Result<(), Interruption> {
+    let mut source = match File::open(original) {
+        Ok(source) => source,
+        // A node could not have read it either.
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::PermissionDenied) => {
+            return Ok(());
+        }
+        Err(error) => return Err(error.into()),
+    };
+
+    let mut target = File::create_new(copy)?;
+    while io::copy(&mut source.by_ref().take(CHUNK_BYTES), &mut target)? == CHUNK_BYTES {
+        Interruption::check(limits)?;
+    }
+    let found = source.metadata()?;
+    target.set_modified(found.modified()?)?;
+    Ok(target.set_permissions(found.permissions())?)
 }

@@ -30,6 +30,7 @@
 
 mod diagram_events;
 mod disk;
+mod interruption;
 mod node_process;
 mod random;
 mod request_and_fault_plan;
@@ -37,13 +38,14 @@ mod run;
 mod services;
 mod shrink;
 mod thread_activity;
+mod working_folder;
 mod workload;
 
-pub use diagram_events::{NodeTraceEvent, NodeTraceEventKind};
+pub use diagram_events::{NodeTraceEvent, NodeTraceEventKind, planned_events};
 pub use request_and_fault_plan::{
     MessageContentKey, MessageFault, MessageFaults, NodeOutage, OutageKind, Partition,
     PlanGenerationOptions, PlannedRequest, RequestAndFaultPlan,
 };
-pub use run::{NodeLaunchCommand, RunError, RunOutcome, run};
-pub use shrink::shrink;
+pub use run::{NodeLaunchCommand, RunError, RunOutcome, run, run_within};
+pub use shrink::{shrink, shrink_within};
 pub use workload::{Verdict, Workload, WorkloadViolation};

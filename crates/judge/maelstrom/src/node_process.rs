@@ -4,17 +4,20 @@
 //! and all its threads are asleep and have not run since the previous sample (from Linux's
 //! `/proc`).
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read, Write};
 use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use quorate_history::{Limits, StopReason};
 use rustix::io::{ioctl_fionbio, ioctl_fionread};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::disk::NodeDisk;
+use crate::interruption::Interruption;
 use crate::thread_activity::{ThreadActivity, process_tree};
 
 /// The time within which a node must become idle after a message.
@@ -44,6 +47,7 @@ pub(crate) struct NodeProcess {
     input: ChildStdin,
     output: ChildStdout,
     stderr_file: File,
+    limits: Limits,
     /// The bytes queued for the node's standard input but not yet written to the pipe.
     unsent: Vec<u8>,
     /// The bytes read from the node's standard output but not yet returned by `take_lines`.
@@ -59,23 +63,18 @@ pub(crate) struct NodeProcess {
 impl NodeProcess {
     /// Starts a node. Its standard error is appended to `log`, or to a temporary file.
     pub(crate) fn start(
-        command: &[String],
+        command: &[OsString],
         disk: &NodeDisk,
         log: Option<&Path>,
+        limits: Limits,
     ) -> io::Result<Self> {
         let [program, args @ ..] = command else {
             return Err(io::Error::new(ErrorKind::InvalidInput, "there is no command"));
         };
         let open = |path| File::options().create(true).append(true).read(true).open(path);
         let stderr_file = log.map_or_else(tempfile::tempfile, open)?;
-        // The node's directory has no link to `..`, so such paths are made absolute.
-        let here = std::env::current_dir()?;
-        let resolve = |arg: &String| match arg.starts_with("../") {
-            true => here.join(arg),
-            false => PathBuf::from(arg),
-        };
-        let mut command = Command::new(resolve(program));
-        command.args(args.iter().map(resolve)).current_dir(disk.path());
+        let mut command = Command::new(program);
+        command.args(args).current_dir(disk.path());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr_file.try_clone()?);
         let mut child = command.spawn()?;
         let (Some(input), Some(output)) = (child.stdin.take(), child.stdout.take()) else {
@@ -88,6 +87,7 @@ impl NodeProcess {
             input,
             output,
             stderr_file,
+            limits,
             unsent,
             printed,
             never_sleeps: false,
@@ -102,24 +102,31 @@ impl NodeProcess {
     }
 
     /// Returns the complete lines that the node has printed, without blocking.
-    pub(crate) fn take_lines(&mut self) -> io::Result<String> {
+    pub(crate) fn take_lines(&mut self) -> Result<String, Interruption> {
         self.read()?;
         let end = self.printed.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
         Ok(String::from_utf8_lossy(self.printed.drain(..end).as_slice()).into_owned())
     }
 
-    fn read(&mut self) -> io::Result<()> {
+    fn read(&mut self) -> Result<(), Interruption> {
         let size = ioctl_fionread(&self.output)?;
         (&mut self.output).take(size).read_to_end(&mut self.printed)?;
         if self.printed.len() > OUTPUT_MAX {
-            return Err(io::Error::other("prints more than 64 MB in one step"));
+            return Err(format!(
+                "prints more than {} MiB in one step, which is the limit",
+                OUTPUT_MAX >> 20
+            )
+            .into());
+        } else if self.printed.len() > self.limits.bytes_left() {
+            // There would be no room for the copy that `take_lines` makes.
+            return Err(Interruption::Limit(StopReason::Memory));
         }
         Ok(())
     }
 
     /// Waits until the node has read its input and is idle, or is found to busy-wait. With
     /// `only_write`, returns as soon as the input is written.
-    pub(crate) fn wait_until_idle(&mut self, only_write: bool) -> io::Result<()> {
+    pub(crate) fn wait_until_idle(&mut self, only_write: bool) -> Result<(), Interruption> {
         let began = Instant::now();
         let mut first = None;
         let mut before = ThreadActivity::default();
@@ -134,16 +141,14 @@ impl NodeProcess {
                 self.has_timer = true;
                 return Ok(());
             }
+            Interruption::check(&self.limits)?;
             // On a busy machine, a thread that yields waits far longer than one that sleeps.
             std::thread::sleep((began.elapsed() / 8).min(Duration::from_millis(2)));
             self.read()?;
             let has_read = self.unsent.is_empty() && ioctl_fionread(&self.input)? == 0;
             let now = ThreadActivity::sample(self.child.id());
             if let Some(status) = self.child.try_wait()? {
-                return Err(io::Error::other(format!(
-                    "has ended ({status}){}",
-                    self.stderr_tail()
-                )));
+                return Err(format!("has ended ({status}){}", self.stderr_tail()).into());
             }
             self.has_timer = now.has_timer;
             if now.all_asleep && has_read && ioctl_fionread(&self.output)? == 0 {
@@ -168,7 +173,11 @@ impl NodeProcess {
                 return Ok(());
             }
             if began.elapsed() > STEP_TIMEOUT {
-                return Err(io::Error::other("has not read and handled a message within 60 s"));
+                return Err(format!(
+                    "has not read and handled a message within {} s",
+                    STEP_TIMEOUT.as_secs()
+                )
+                .into());
             }
             before = now;
         }

@@ -157,6 +157,14 @@ pub struct RequestAndFaultPlan {
     pub outages: Vec<NodeOutage>,
     /// The losses and duplications of messages to inject during the run.
     pub fates: MessageFaults,
+    /// The time between the end of the faults and the final reads, in microseconds of virtual time.
+    #[serde(default = "default_recovery")]
+    pub recovery: u64,
+}
+
+/// Returns the time for which Maelstrom waits before its final reads.
+fn default_recovery() -> u64 {
+    10_000_000
 }
 
 /// The default mean time between two generated client requests, in microseconds of virtual time.
@@ -213,12 +221,17 @@ impl RequestAndFaultPlan {
             cuts: (0..options.partitions).map(cut).collect(),
             outages: kinds.enumerate().map(outage).collect(),
             fates: MessageFaults::Drawn(options.loss, options.duplication),
+            recovery: default_recovery(),
         }
     }
 
     /// Checks that the plan's node and client counts, indices and times are in range, since the
     /// plan may come from a file. Returns the consistency model that the plan names.
-    pub(crate) fn validate(&self) -> Result<ConsistencyModel, String> {
+    ///
+    /// # Errors
+    ///
+    /// Says what is impossible.
+    pub fn validate(&self) -> Result<ConsistencyModel, String> {
         let is_request = |one: &PlannedRequest| {
             one.client < self.nodes * self.clients
                 && one.at < TIME_MAX
@@ -229,6 +242,7 @@ impl RequestAndFaultPlan {
         };
         let fits = (1..=64).contains(&self.nodes)
             && (1..=64).contains(&self.clients)
+            && self.recovery < TIME_MAX
             && self.requests.iter().all(is_request)
             && self.outages.iter().all(is_outage);
         let consistency =

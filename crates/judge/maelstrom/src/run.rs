@@ -5,32 +5,35 @@ mod clients;
 mod nodes;
 
 use std::collections::{BTreeMap, VecDeque};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use quorate_history::ConsistencyModel;
+use quorate_history::Limits;
 use serde_json::Value as Json;
 
 use crate::diagram_events::{NodeTraceEvent, NodeTraceEventKind};
 use crate::disk::NodeDisk;
+use crate::interruption::Interruption;
 use crate::node_process::NodeProcess;
 use crate::random::Seed;
 use crate::request_and_fault_plan::{
     MessageDelayAndFaultModel, MessageFaults, OutageKind, PlannedRequest, RequestAndFaultPlan,
 };
 use crate::services::BuiltInServices;
+use crate::working_folder::{WorkingFolder, left_out_note, named_paths};
 use crate::workload::outcome::{CompletedRequest, RequestOutcome};
 use crate::workload::{PolledOffsets, Verdict, WorkloadViolation, check_run};
 
 /// The delay of a message between a client and its node, in microseconds. It also applies to a
-/// node's messages to itself, and to messages between nodes outside the workload phase.
+/// node's messages to itself, and to messages between nodes before the workload phase.
 const CLIENT_DELAY: u64 = 50;
 /// The interval at which nodes that are not ready are retried, in microseconds.
 const RETRY_INTERVAL: u64 = 100_000;
-/// The time that nodes have to start, and to converge after the last fault, in microseconds.
-const CONVERGENCE_TIMEOUT: u64 = 10_000_000;
-/// The maximum length of the event queue, which holds mostly messages in flight.
-const QUEUE_MAX: usize = 200_000;
+/// The time that nodes have to start, in microseconds.
+const START_TIMEOUT: u64 = 10_000_000;
+
+/// The limits of a caller that gives none.
+pub(crate) const DEFAULT_LIMITS: Limits = Limits { bytes: 1 << 31, ..Limits::NONE };
 
 /// The command that starts a node.
 #[derive(Clone, Debug)]
@@ -39,6 +42,20 @@ pub struct NodeLaunchCommand {
     pub command: Vec<String>,
     /// The directory in which to keep the nodes' standard error, if any.
     pub log: Option<PathBuf>,
+}
+
+impl NodeLaunchCommand {
+    /// Returns the existing files that the command names. No output may replace them.
+    #[must_use]
+    pub fn files(&self) -> Vec<&Path> {
+        named_paths(&self.command).filter(|path| path.is_file()).collect()
+    }
+
+    /// Returns the file to which the standard error of a node is appended, if it is kept.
+    #[must_use]
+    pub fn log_file(&self, node: usize) -> Option<PathBuf> {
+        self.log.as_ref().map(|folder| folder.join(format!("n{node}.log")))
+    }
 }
 
 /// The result of a simulated Maelstrom run: its verdict, client history, messages and events.
@@ -63,9 +80,19 @@ pub struct RunOutcome {
     /// True if a node sent a message spontaneously or busy-waited, so that replaying the same
     /// requests and faults may give a different run.
     pub used_timers: bool,
+    /// True if a limit of time or memory has made the run inconclusive.
+    pub is_stopped: bool,
+    /// The files and folders of the current folder that were too large to be copied for the nodes.
+    pub left_out: Vec<PathBuf>,
 }
 
 impl RunOutcome {
+    /// Returns a sentence about the files that the nodes did not get, if there are any.
+    #[must_use]
+    pub fn left_out_note(&self) -> Option<String> {
+        left_out_note(&self.left_out)
+    }
+
     /// Returns the violation of the workload's guarantees that the run showed, if any.
     #[must_use]
     pub fn violation(&self) -> Option<&WorkloadViolation> {
@@ -83,7 +110,8 @@ enum ScheduledEvent {
     /// Holds the node, the service name and the body.
     ServiceRequest(usize, String, Json),
     NextRequest(usize),
-    Timeout(usize, u64),
+    /// A client gives up its request. The event is removed when the request completes.
+    Timeout(usize),
     Stop(usize, OutageKind),
     /// A node resumes or restarts, unless another outage still affects it.
     Start(usize),
@@ -94,6 +122,8 @@ struct Client {
     requests: VecDeque<PlannedRequest>,
     /// The message ID and body of the request that awaits a reply.
     pending: Option<(u64, Json)>,
+    /// The key in the event queue of the timeout of that request.
+    timeout: (u64, u64),
     /// The client's process ID in the history. As in Jepsen, it changes after each request with an
     /// unknown outcome.
     process: usize,
@@ -114,10 +144,13 @@ enum SimulationPhase {
 struct MaelstromSimulation<'p> {
     program: &'p NodeLaunchCommand,
     plan: &'p RequestAndFaultPlan,
+    limits: Limits,
     seed: Seed,
     links: MessageDelayAndFaultModel,
     /// The process of each node; `None` while it is crashed.
     nodes: Vec<Option<NodeProcess>>,
+    /// What each disk begins with. It is listed when the first node starts.
+    folder: Option<WorkingFolder>,
     disks: Vec<Option<NodeDisk>>,
     clients: Vec<Client>,
     services: BuiltInServices,
@@ -161,23 +194,55 @@ pub fn run(
     program: &NodeLaunchCommand,
     plan: &RequestAndFaultPlan,
 ) -> Result<RunOutcome, RunError> {
-    let consistency = plan.validate().map_err(RunError::Plan)?;
-    execute(program, plan, consistency).map_err(RunError::Node)
+    run_within(program, plan, DEFAULT_LIMITS)
 }
 
-fn execute(
+/// Like [`run()`], within limits of time and memory. A run that reaches one is inconclusive.
+///
+/// # Errors
+///
+/// As [`run()`].
+pub fn run_within(
     program: &NodeLaunchCommand,
     plan: &RequestAndFaultPlan,
-    consistency: ConsistencyModel,
-) -> Result<RunOutcome, String> {
-    let mut run = MaelstromSimulation::new(program, plan);
-    (0..plan.nodes).try_for_each(|at| run.spawn(at))?;
-    run.initialise_nodes()?;
-    run.await_service()?;
-    run.load()?;
-    let answered = run.completed.iter().filter(|one| one.outcome.is_served()).count();
-    let verdict = run.finish(consistency)?;
+    limits: Limits,
+) -> Result<RunOutcome, RunError> {
+    let consistency = plan.validate().map_err(RunError::Plan)?;
+    let mut run = MaelstromSimulation::new(program, plan, limits);
+    let ended = run.simulate();
+    run.nodes.clear();
+    let left_out = run.folder.map(|folder| folder.left_out).unwrap_or_default();
+
+    let is_answered =
+        |request: &&CompletedRequest| !request.is_final && request.outcome.is_served();
+    let has_begun = run.phase != SimulationPhase::Start;
+    let answered = if has_begun { run.completed.iter().filter(is_answered).count() } else { 0 };
+    let mut is_stopped = matches!(ended, Err(Interruption::Limit(_)));
+    let verdict = match ended {
+        Ok(()) => {
+            let was_down = |node| plan.outages.iter().any(|outage| outage.node == node);
+            let history = (run.history.as_str(), plan.nodes);
+            check_run(plan.workload, consistency, &run.completed, history, &was_down, limits)
+        }
+        Err(Interruption::Limit(why)) => Verdict::Inconclusive(format!(
+            "{} stopped the run {}, so its history was not checked",
+            why.option(),
+            match run.phase {
+                SimulationPhase::Start => "while the nodes were starting",
+                SimulationPhase::Load => "during the requests",
+                SimulationPhase::End => "before the final reads had ended",
+            }
+        )),
+        Err(Interruption::Node(message)) => {
+            let note = left_out_note(&left_out).map(|note| format!("\nnote: {note}"));
+            return Err(RunError::Node(message + &note.unwrap_or_default()));
+        }
+    };
+
+    is_stopped |= matches!(verdict, Verdict::Inconclusive(_)) && limits.reached().is_some();
+
     run.events.iter_mut().for_each(|event| event.at = event.at.saturating_sub(run.origin));
+    drop((run.clients, run.completed, run.queue));
     Ok(RunOutcome {
         verdict,
         plan: RequestAndFaultPlan { fates: MessageFaults::Given(run.links.faults), ..plan.clone() },
@@ -187,25 +252,30 @@ fn execute(
         events: run.events,
         answered,
         used_timers: run.used_timers,
+        is_stopped,
+        left_out,
     })
 }
 
 impl<'p> MaelstromSimulation<'p> {
-    fn new(program: &'p NodeLaunchCommand, plan: &'p RequestAndFaultPlan) -> Self {
-        let client = |at: usize| Client {
-            requests: plan.requests.iter().filter(|one| one.client == at).copied().collect(),
-            process: at,
-            ..Client::default()
-        };
+    fn new(program: &'p NodeLaunchCommand, plan: &'p RequestAndFaultPlan, limits: Limits) -> Self {
+        let client = |process| Client { process, ..Client::default() };
+        let mut clients: Vec<Client> = (0..plan.nodes * plan.clients).map(client).collect();
+        for request in &plan.requests {
+            clients[request.client].requests.push_back(*request);
+        }
+
         let seed = Seed(plan.seed);
         Self {
             program,
             plan,
+            limits,
             seed,
+            folder: None,
             links: MessageDelayAndFaultModel::new(plan),
             nodes: (0..plan.nodes).map(|_| None).collect(),
             disks: (0..plan.nodes).map(|_| None).collect(),
-            clients: (0..plan.nodes * plan.clients).map(client).collect(),
+            clients,
             services: BuiltInServices::new(seed),
             queue: BTreeMap::new(),
             now: 0,
@@ -238,7 +308,7 @@ impl<'p> MaelstromSimulation<'p> {
 
     /// Runs the workload phase: sends all scheduled client requests and injects the scheduled
     /// faults.
-    fn load(&mut self) -> Result<(), String> {
+    fn load(&mut self) -> Result<(), Interruption> {
         (self.phase, self.origin) = (SimulationPhase::Load, self.now);
         self.completed.clear();
         for outage in &self.plan.outages {
@@ -256,7 +326,7 @@ impl<'p> MaelstromSimulation<'p> {
     }
 
     /// Runs the simulation for `time` microseconds of virtual time.
-    fn idle(&mut self, time: u64) -> Result<(), String> {
+    fn idle(&mut self, time: u64) -> Result<(), Interruption> {
         let end = self.now + time;
         while self.now < end || self.queue.keys().next().is_some_and(|(due, _)| *due <= end) {
             self.step(end)?;
@@ -266,10 +336,7 @@ impl<'p> MaelstromSimulation<'p> {
 
     /// Advances time to the next event, but not beyond `limit`, and handles that event if it is
     /// due.
-    fn step(&mut self, limit: u64) -> Result<(), String> {
-        if self.queue.len() > QUEUE_MAX {
-            return Err("the nodes flood the network: 200,000 messages are on their way".into());
-        }
+    fn step(&mut self, limit: u64) -> Result<(), Interruption> {
         let next = self.queue.keys().next().map_or(limit, |(time, _)| limit.min(*time));
         self.advance(next)?;
         let due = self.queue.first_entry().filter(|first| first.key().0 <= self.now);
@@ -283,11 +350,8 @@ impl<'p> MaelstromSimulation<'p> {
                 self.serve(from, service, &body)?
             }
             ScheduledEvent::NextRequest(client) => self.next_request(client),
-            ScheduledEvent::Timeout(client, id) => {
-                if self.clients[client].pending.as_ref().is_some_and(|(pending, _)| *pending == id)
-                {
-                    self.complete_request(client, RequestOutcome::Unknown);
-                }
+            ScheduledEvent::Timeout(client) => {
+                self.complete_request(client, RequestOutcome::Unknown)
             }
         }
         Ok(())
@@ -296,9 +360,10 @@ impl<'p> MaelstromSimulation<'p> {
     /// Advances the virtual clock to `to`. It jumps unless a node has a timer; then it runs no
     /// faster than real time, and stops when a node sends a message. After such a message the run
     /// is no longer reproducible, so the clock follows real time and nodes run concurrently.
-    fn advance(&mut self, to: u64) -> Result<(), String> {
+    fn advance(&mut self, to: u64) -> Result<(), Interruption> {
         let from = self.now;
         loop {
+            Interruption::check(&self.limits)?;
             let mut has_sent = false;
             let has_timers = self.has_timers();
             let real = from + self.real_time_base.elapsed().as_micros() as u64;
@@ -328,30 +393,13 @@ impl<'p> MaelstromSimulation<'p> {
         self.nodes.iter().flatten().any(|node| node.has_timer)
     }
 
-    /// Stops the faults and checks the history. For eventually consistent workloads, the final
-    /// reads are repeated while their results can still change.
-    fn finish(&mut self, consistency: ConsistencyModel) -> Result<Verdict, String> {
+    /// Starts the nodes, sends the requests, stops the faults, and makes the final reads.
+    fn simulate(&mut self) -> Result<(), Interruption> {
+        (0..self.plan.nodes).try_for_each(|at| self.spawn(at))?;
+        self.initialise_nodes()?;
+        self.await_service()?;
+        self.load()?;
         self.phase = SimulationPhase::End;
-        let (workload, count, end) =
-            (self.plan.workload, self.completed.len(), self.now + CONVERGENCE_TIMEOUT);
-        let (mut interval, written) = (RETRY_INTERVAL, self.history.len());
-        loop {
-            let served = self.services.requests;
-            let has_pending =
-                self.queue.values().any(|item| !matches!(item, ScheduledEvent::Timeout(..)));
-            let had_timers = self.has_timers();
-            self.final_reads()?;
-            let verdict =
-                check_run(workload, consistency, &self.completed, (&self.history, self.plan.nodes));
-            let may_change = has_pending || had_timers || self.services.requests > served;
-            let is_final = self.completed.len() == count || !may_change || self.now >= end;
-            if verdict == Verdict::Holds || is_final {
-                return Ok(verdict);
-            }
-            self.completed.truncate(count);
-            self.history.truncate(written);
-            self.idle(interval.min(end - self.now))?;
-            interval += interval / 4;
-        }
+        self.final_reads()
     }
 }

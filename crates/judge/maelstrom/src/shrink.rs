@@ -3,23 +3,43 @@
 
 use std::time::{Duration, Instant};
 
+use quorate_history::Limits;
+
 use crate::random::Seed;
 use crate::request_and_fault_plan::{MessageFaults, RequestAndFaultPlan};
-use crate::run::{NodeLaunchCommand, RunOutcome, run};
+use crate::run::{DEFAULT_LIMITS, NodeLaunchCommand, RunOutcome, run_within};
 use crate::workload::PolledOffsets;
 
 /// Removes faults and requests for as long as the run still fails, and returns the smallest failing
 /// run. No run starts after `time` has elapsed.
 #[must_use]
 pub fn shrink(program: &NodeLaunchCommand, failed: RunOutcome, time: Duration) -> RunOutcome {
+    shrink_within(program, failed, time, DEFAULT_LIMITS)
+}
+
+/// Like [`shrink`], but also a run that has started ends at the limits.
+#[must_use]
+pub fn shrink_within(
+    program: &NodeLaunchCommand,
+    failed: RunOutcome,
+    time: Duration,
+    limits: Limits,
+) -> RunOutcome {
     let program = NodeLaunchCommand { log: None, ..program.clone() };
     let (passed, began) = (Vec::new(), Instant::now());
-    let mut shrinker =
-        FailingRunShrinker { program, best: failed, passed, tries_subplans: false, began, time };
+    let mut shrinker = FailingRunShrinker {
+        program,
+        best: failed,
+        passed,
+        tries_subplans: false,
+        began,
+        time,
+        limits,
+    };
     shrinker.keep_only_suspects();
     // Short runs are cheap, and most failures come early.
     let mut length = 8;
-    while 2 * length < shrinker.best.plan.requests.len() {
+    while 2 * length < shrinker.best.plan.requests.len() && !shrinker.must_stop() {
         let mut plan = shrinker.best.plan.clone();
         plan.requests.truncate(length);
         shrinker.attempt(plan);
@@ -27,7 +47,7 @@ pub fn shrink(program: &NodeLaunchCommand, failed: RunOutcome, time: Duration) -
     }
     // Try large removals in every list first, so that a short budget is shared among the lists.
     let mut parts = 1;
-    while shrinker.began.elapsed() < time {
+    while !shrinker.must_stop() {
         let before = shrinker.size();
         shrinker.reduce(parts, |plan| Some(&mut plan.requests));
         shrinker.reduce(parts, |plan| Some(&mut plan.outages));
@@ -57,9 +77,14 @@ struct FailingRunShrinker {
     tries_subplans: bool,
     began: Instant,
     time: Duration,
+    limits: Limits,
 }
 
 impl FailingRunShrinker {
+    fn must_stop(&self) -> bool {
+        self.began.elapsed() >= self.time || self.limits.reached().is_some()
+    }
+
     fn size(&self) -> usize {
         self.best.plan.faults() + self.best.plan.requests.len()
     }
@@ -91,6 +116,9 @@ impl FailingRunShrinker {
         let length = list(&mut self.best.plan).map_or(0, |list| list.len());
         let size = length.div_ceil(parts).max(1);
         for from in (0..length).step_by(size).rev() {
+            if self.must_stop() {
+                return;
+            }
             let mut plan = self.best.plan.clone();
             let Some(list) = list(&mut plan).filter(|list| from < list.len()) else { continue };
             list.drain(from..list.len().min(from + size));
@@ -107,10 +135,12 @@ impl FailingRunShrinker {
             // With timers the same plan may behave differently, so a second try is worthwhile.
             true => !self.best.used_timers && self.passed.contains(&plan),
         };
-        if self.began.elapsed() >= self.time || plan.requests.is_empty() || is_known {
+        if self.must_stop() || plan.requests.is_empty() || is_known {
             return false;
         }
-        let failed = run(&self.program, &plan).ok().filter(|outcome| outcome.violation().is_some());
+        let failed = run_within(&self.program, &plan, self.limits)
+            .ok()
+            .filter(|outcome| outcome.violation().is_some());
         let Some(failed) = failed else {
             self.passed.push(plan);
             return false;

@@ -2,6 +2,7 @@
 
 mod kafka;
 pub(crate) mod outcome;
+mod replies;
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -9,23 +10,20 @@ use std::time::{Duration, Instant};
 use quorate_history::workloads::{self, InvariantFailure};
 use quorate_history::{
     ConsistencyModel, Content, History, HistoryError, HistoryQuery, InconclusiveReason,
-    InitialValue, Limits, ObjectType, Operation, Outcome, ReadError, Violation, draw_timeline,
+    InitialValue, Limits, ObjectType, Operation, Outcome, ReadError, StopReason, Violation,
+    draw_timeline,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
-pub(crate) use self::kafka::{PolledOffsets, advance_offsets};
+pub(crate) use self::kafka::{PolledOffsets, acknowledged_offsets, advance_offsets, poll};
 use self::outcome::{CompletedRequest, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, RequestOutcome};
 pub use self::outcome::{Verdict, WorkloadViolation};
+pub(crate) use self::replies::malformed;
 use crate::random::Seed;
 
-/// A check of the type of a JSON value.
-type JsonTypePredicate = fn(&Json) -> bool;
-
-/// Returns whether a JSON value is an array or `null`, which is how Go encodes an empty list.
-fn is_list(value: &Json) -> bool {
-    value.is_array() || value.is_null()
-}
+/// The time for checking the history of a run, in a command without a deadline.
+const CHECK_TIME: Duration = Duration::from_secs(60);
 
 /// A Maelstrom workload: the requests that clients send, and the replies that are correct.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -110,29 +108,9 @@ impl Workload {
         matches!(self, Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter)
     }
 
-    /// Returns the request that each node gets after all faults have ended, if any. A Kafka poll
-    /// continues from the offsets in `polled`.
-    pub(crate) fn final_request(self, polled: &PolledOffsets) -> Option<Json> {
-        match self {
-            Self::Kafka => Some(kafka::poll(polled)),
-            _ => self.has_final_read().then(|| json!({"type": "read"})),
-        }
-    }
-
-    /// Returns the field that the reply to this type of request must have, with a check of its
-    /// value.
-    fn reply_field(self, request: &str) -> Option<(&'static str, JsonTypePredicate)> {
-        Some(match (self, request) {
-            (_, "list_committed_offsets") => ("offsets", kafka::is_offsets),
-            (_, "generate") => ("id", |id| !id.is_null()),
-            (_, "txn") => ("txn", Json::is_array),
-            (_, "send") => ("offset", Json::is_i64),
-            (_, "poll") => ("msgs", kafka::is_poll_result),
-            (Self::Broadcast, "read") => ("messages", is_list),
-            (Self::GSet, "read") => ("value", is_list),
-            (Self::GCounter | Self::PnCounter, "read") => ("value", Json::is_i64),
-            _ => return None,
-        })
+    /// Returns how long a client waits for a reply, in microseconds. These are Maelstrom's times.
+    pub(crate) fn timeout(self) -> u64 {
+        if self == Self::LinKv { 1_000_000 } else { 5_000_000 }
     }
 
     /// Generates the body of request `number`. `polled` holds the client's Kafka offsets.
@@ -185,18 +163,27 @@ pub(crate) fn check_run(
     model: ConsistencyModel,
     all: &[CompletedRequest],
     (history, nodes): (&str, usize),
+    was_down: &dyn Fn(usize) -> bool,
+    limits: Limits,
 ) -> Verdict {
-    if let Some(violation) = all.iter().find_map(|one| malformed(workload, one)) {
-        return Verdict::Violated(violation);
+    if let Some(message) = all.iter().find_map(|one| malformed(workload, one)) {
+        return Verdict::Violated(WorkloadViolation::new(message));
     }
     if !all.iter().any(|one| !one.is_final && one.outcome.is_served()) {
         return Verdict::Inconclusive("no request succeeded, so nothing was tested".into());
     }
-    let verdict = check_consistency(workload, model, history, nodes).unwrap_or_else(|bad| {
-        Verdict::Violated(WorkloadViolation::new(format!(
-            "the replies do not form a valid history: {bad}"
-        )))
-    });
+    if workload == Workload::Echo
+        && let Some(violation) = missing_echo(all, was_down)
+    {
+        return Verdict::Violated(violation);
+    }
+
+    let verdict =
+        check_consistency(workload, model, history, nodes, limits).unwrap_or_else(|bad| {
+            Verdict::Violated(WorkloadViolation::new(format!(
+                "the replies do not form a valid history: {bad}"
+            )))
+        });
     match all.iter().find(|one| one.is_final && one.reply().is_none()) {
         Some(silent) if !matches!(verdict, Verdict::Violated(_)) => {
             Verdict::Inconclusive(format!("n{} served no read after the last fault", silent.node))
@@ -219,18 +206,19 @@ fn unserved(all: &[CompletedRequest]) -> Option<String> {
     })
 }
 
-/// Returns a violation if a reply lacks the type or field that its request requires.
-fn malformed(workload: Workload, one: &CompletedRequest) -> Option<WorkloadViolation> {
-    let (reply, request) = (one.reply()?, one.body["type"].as_str()?);
-    let problem = if reply["type"] == format!("{request}_ok") {
-        let (field, fits) = workload.reply_field(request)?;
-        (!reply.get(field).is_some_and(fits)).then(|| format!("it needs a valid `{field}`"))?
-    } else {
-        format!("the type must be `{request}_ok` or `error`")
-    };
+/// Returns the violation of a run in which an `echo` was not answered with its text. For Maelstrom,
+/// a timeout or an error is a wrong echo. Only a node that is down has an excuse.
+fn missing_echo(
+    all: &[CompletedRequest],
+    was_down: &dyn Fn(usize) -> bool,
+) -> Option<WorkloadViolation> {
+    let request =
+        all.iter().find(|request| request.reply().is_none() && !was_down(request.node))?;
     Some(WorkloadViolation::new(format!(
-        "n{} answers `{request}` with {reply}: {problem}",
-        one.node
+        "n{} answers {} with an error, or not within {} s",
+        request.node,
+        request.body["echo"],
+        Workload::Echo.timeout() / 1_000_000
     )))
 }
 
@@ -253,6 +241,7 @@ fn check_consistency(
     model: ConsistencyModel,
     text: &str,
     nodes: usize,
+    limits: Limits,
 ) -> Result<Verdict, HistoryError> {
     let question = HistoryQuery {
         // Maelstrom accepts registers whose initial value is 0.
@@ -264,18 +253,21 @@ fn check_consistency(
         consistency: Some(model),
         object: Some(workload.object()),
         limits: Limits {
-            deadline: Some(Instant::now() + Duration::from_secs(60)),
-            bytes: 1 << 31,
-            ..Limits::NONE
+            deadline: limits.deadline.or(Some(Instant::now() + CHECK_TIME)),
+            ..limits
         },
         ..HistoryQuery::default()
     };
-    let too_hard =
-        || Ok(Verdict::Inconclusive("the history is too hard; use fewer requests".into()));
+    let too_hard = |why: StopReason| {
+        let option = why.option();
+        Ok(Verdict::Inconclusive(format!(
+            "the check of the history was stopped: use fewer requests, or give more with {option}"
+        )))
+    };
     let recording = match question.read(text.as_bytes()) {
         Ok(recording) => recording,
         Err(ReadError::Invalid(error)) => return Err(error),
-        Err(ReadError::TooLarge) => return too_hard(),
+        Err(ReadError::TooLarge) => return too_hard(question.limits.reached().unwrap_or(StopReason::Memory)),
     };
     if let Content::Operations(history) = &recording.content
         && history.object.invariant().is_some()
@@ -284,7 +276,7 @@ fn check_consistency(
     }
     let (witness, mut message) = match question.check(&recording)?.outcome {
         Outcome::Holds(_) => return Ok(Verdict::Holds),
-        Outcome::Inconclusive(InconclusiveReason::Stopped(_)) => return too_hard(),
+        Outcome::Inconclusive(InconclusiveReason::Stopped(why)) => return too_hard(why),
         open @ Outcome::Inconclusive(_) => return Ok(Verdict::Inconclusive(open.to_string())),
         Outcome::Violated(Violation::Operations(witness, reason)) => (witness, reason),
         Outcome::Violated(Violation::Anomaly(anomaly)) => {

@@ -1,9 +1,11 @@
 //! The program `quorate-test`, which checks third-party systems: their histories and
 //! Maelstrom nodes. It is a library so that the Python package can contain it.
 
+mod budget;
 #[cfg(unix)]
 mod drive;
 mod judge;
+mod levels;
 
 use std::process::ExitCode;
 
@@ -100,13 +102,14 @@ pub struct Judgement {
     pub svg: Option<String>,
 }
 
-/// Judges the text of a history without printing.
+/// Judges the text of a history without printing. The budget counts from this call.
 ///
 /// # Errors
 /// If an option is invalid, or the text is no history.
 pub fn judge(history: &str, options: &JudgeOptions) -> Result<Judgement, CommandError> {
-    let files = vec![judge::check(options, "history", history.as_bytes(), true)?];
-    let report = judge::report::HistoryReport { files, reproduce: None };
+    let mut report = judge::report::HistoryReport::default();
+    report
+        .add("history", judge::check(options, options.limits()?, "history", history.as_bytes()))?;
     Ok(Judgement { text: report.text(false, false), json: report.json(), svg: report.svg() })
 }
 
@@ -119,7 +122,7 @@ pub fn main() -> ExitCode {
             #[cfg(unix)]
             Command::Drive(args) => drive::drive(args),
             #[cfg(unix)]
-            Command::Replay(args) => drive::replay(args),
+            Command::Replay(args) => drive::replay::replay(args),
             Command::Docs(docs) => docs.run(program()),
         }
     })

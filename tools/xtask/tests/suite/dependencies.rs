@@ -27,7 +27,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("all-sizes", &["threshold"]),
     ("diagram", &["trace"]),
     ("terminal", &["files", "trace"]),
-    ("history", &[]),
+    ("history", &["files"]),
     ("wal", &[]),
     ("transport", &[]),
     ("mvcc", &[]),

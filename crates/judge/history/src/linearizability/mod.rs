@@ -11,6 +11,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::event::HistoryError;
 use crate::history::{History, Operation};
+use crate::limits::{Limits, StopReason, halve_time};
 use crate::model::Model;
 use crate::models::{
     ContainerModel, ContainerSubhistory, CounterModel, LockModel, ModelSubhistory, RemovalOrder,
@@ -19,7 +20,7 @@ use crate::models::{
 use crate::object_type::{InitialValue, ObjectType};
 use crate::pairing::pair_events;
 use crate::parse::ParsedEvents;
-use crate::search::{Limits, LinearizationOutcome, StopReason, halve_time, search};
+use crate::search::{LinearizationOutcome, search};
 use crate::subhistory::{FastLinearizabilityResult, KeySubhistory, LinearizationProblem};
 use crate::token_lists::TokenListSubhistory;
 use crate::value::Value;
@@ -117,6 +118,9 @@ pub(crate) fn check_with_initial_values(
         let indices: Vec<usize> = operations.iter().map(|(at, _)| *at).collect();
         match key.check(&*subhistory) {
             KeyLinearizabilityOutcome::Holds(order) => {
+                if let Some(why) = limits.reached() {
+                    return Ok(KeyLinearizabilityOutcome::Stopped(why));
+                }
                 verify::verify_linearization(history, &initial, &indices, &order)?;
                 Ok(KeyLinearizabilityOutcome::Holds(order))
             }
@@ -208,6 +212,11 @@ pub fn check_with_model<M: Model>(
 /// The maximum time spent on shrinking the set of operations that witnesses a violation.
 const MAX_SHRINK_TIME: Duration = Duration::from_secs(3);
 
+/// The most operations on a key, and the most configurations, with which the first completion that
+/// fails is searched for although the violation is already proved.
+const MAX_LOCATED_OPERATIONS: u32 = 2_000;
+const MAX_LOCATING_CONFIGURATIONS: u64 = 200_000;
+
 /// The number of search configurations that the linearizability check of each key may explore in
 /// the first round. The budget grows by a constant factor per round, so that an easy violation does
 /// not wait for hard keys.
@@ -229,6 +238,10 @@ fn check_each_key<'h>(
         let count = left.len();
         let mut again = Vec::new();
         for (number, (key, operations)) in left.into_iter().enumerate() {
+            if let Some(why) = limits.reached() {
+                result.verdict = Verdict::Inconclusive(why);
+                return result;
+            }
             let share = if number + 1 == count { limits } else { halve_time(limits) };
             let share = Limits { configurations: budget.min(limits.configurations), ..share };
             let mut one = KeyLinearizabilityChecker {
@@ -374,7 +387,7 @@ impl KeyLinearizabilityChecker {
                 order.into_iter().map(|at| subhistory.history_index(at)).collect(),
             )
         };
-        let culprits = match subhistory.fast_path() {
+        let culprits = match subhistory.fast_path(self.share) {
             FastLinearizabilityResult::Holds(order) => return holds(order),
             FastLinearizabilityResult::Violated(culprits) if self.share.shrinks => Some(culprits),
             FastLinearizabilityResult::Violated(culprits)
@@ -384,33 +397,58 @@ impl KeyLinearizabilityChecker {
             FastLinearizabilityResult::NotApplicable => None,
         };
         self.used_search = culprits.is_none();
-        let LinearizationProblem { mut object, intervals: spans } = subhistory.full_problem();
-        let explored = &mut self.work.configurations;
-        let mut states = Vec::new();
-        let stuck = match search(&mut *object, &spans, self.share, explored) {
-            LinearizationOutcome::NotLinearizable(stuck) => {
-                states.extend(stuck.states.iter().map(|state| object.format_state(*state)));
-                Some(stuck.position)
+        if let Some(why) = self.share.reached() {
+            return match culprits {
+                Some(culprits) => {
+                    KeyLinearizabilityOutcome::Violated(unshrunk_witness(subhistory, culprits))
+                }
+                None => KeyLinearizabilityOutcome::Stopped(why),
+            };
+        }
+
+        // After the fast path has proved a violation, the search only adds the first completion
+        // that fails and the states before it. That is not worth a pass through a long history.
+        let (mut first_failure, mut states) = (None, Vec::new());
+        if culprits.is_none() || subhistory.count() <= MAX_LOCATED_OPERATIONS {
+            let mut limits = self.share;
+            if culprits.is_some() {
+                limits.configurations = limits.configurations.min(MAX_LOCATING_CONFIGURATIONS);
             }
-            LinearizationOutcome::Linearizable(order) => return holds(order),
-            LinearizationOutcome::Stopped(stop_reason) if culprits.is_none() => {
-                return KeyLinearizabilityOutcome::Stopped(stop_reason);
+            let LinearizationProblem { mut object, intervals } = subhistory.full_problem();
+            match search(&mut *object, &intervals, limits, &mut self.work.configurations) {
+                LinearizationOutcome::NotLinearizable(stuck) => {
+                    states.extend(stuck.states.iter().map(|state| object.format_state(*state)));
+                    first_failure = subhistory.completed_at(stuck.position);
+                }
+                LinearizationOutcome::Linearizable(order) => return holds(order),
+                LinearizationOutcome::Stopped(why) if culprits.is_none() => {
+                    return KeyLinearizabilityOutcome::Stopped(why);
+                }
+                LinearizationOutcome::Stopped(_) => {}
             }
-            // The fast path has proved a violation, but the search did not locate the first failing
-            // completion.
-            _ => None,
-        };
-        let first_failure = stuck.and_then(|position| subhistory.completed_at(position));
+        }
+
         let soon = Instant::now().checked_add(MAX_SHRINK_TIME);
         let deadline = self.work.limits.deadline;
         self.work.limits.deadline = deadline.into_iter().chain(soon).min();
-        let (operations, shows) =
-            shrink_witness(subhistory, first_failure, culprits, &mut self.work);
-        let first_failure = first_failure.map(|at| subhistory.history_index(at));
+        let (operations, minimality) =
+            shrink_witness(subhistory, first_failure, culprits.clone(), &mut self.work);
+        if let Some(culprits) = culprits.filter(|_| operations.is_empty()) {
+            return KeyLinearizabilityOutcome::Violated(unshrunk_witness(subhistory, culprits));
+        }
+
+        let last_to_complete = || {
+            let is_shown = |at: &u32| operations.contains(&subhistory.history_index(*at));
+            (0..subhistory.count())
+                .filter(is_shown)
+                .max_by_key(|at| subhistory.interval(*at).returned)
+        };
+        let first_failure =
+            first_failure.or_else(last_to_complete).map(|at| subhistory.history_index(at));
         KeyLinearizabilityOutcome::Violated(ViolationWitness {
             key: None,
             operations,
-            minimality: shows,
+            minimality,
             first_failure,
             states,
             is_verified: false,

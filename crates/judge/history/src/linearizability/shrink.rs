@@ -1,7 +1,8 @@
 //! Shrinks a linearizability violation to a minimal set of operations.
 
+use crate::limits::Limits;
 use crate::quick_xplain::quick_xplain;
-use crate::search::{Limits, LinearizationOutcome, search};
+use crate::search::{LinearizationOutcome, search};
 use crate::subhistory::{KeySubhistory, LinearizationProblem};
 
 use super::violation_witness::WitnessMinimality;
@@ -95,6 +96,9 @@ fn shrink_suffix(
     let before = invoked_before(subhistory, first_failure, all);
     let until = subhistory.interval(first_failure).returned?;
     for recent in WINDOW_SIZES {
+        if budget.limits.reached().is_some() {
+            break;
+        }
         let first = all[before.saturating_sub(recent)];
         let (late, in_flight) = subhistory.window(subhistory.interval(first).invoked, until)?;
         let end = budget.configurations + MAX_TOTAL_CONFIGURATIONS;
@@ -162,6 +166,12 @@ impl WitnessShrinker<'_> {
 
     /// Returns true if the search proves that the operations `kept` are not linearizable.
     fn is_violation(&mut self, kept: &[u32]) -> bool {
+        // Building a problem can take as long as a pass through the whole history.
+        if self.budget.configurations >= self.end || self.budget.limits.reached().is_some() {
+            self.is_conclusive = false;
+            return false;
+        }
+
         let mut kept = kept.to_vec();
         kept.sort_unstable();
         let explored = &mut self.budget.configurations;

@@ -13,8 +13,8 @@ pub struct ViolationWitness {
     /// Whether the operations alone prove the violation, and whether the set is minimal.
     pub minimality: WitnessMinimality,
     /// The history index of the operation whose completion first makes the history inconsistent;
-    /// `None` if it is unknown. If a fast path's witness was not shrunk, this is its last operation
-    /// to complete.
+    /// `None` if it is unknown. If a fast path has found the violation and no search has located
+    /// it, this is the last of `operations` to complete.
     pub first_failure: Option<usize>,
     /// The states that the object could be in when `first_failure` completed, formatted for
     /// display. Empty unless a search for a linearization found them.

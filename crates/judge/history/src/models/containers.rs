@@ -5,10 +5,11 @@ use std::collections::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use crate::history::Operation;
+use crate::limits::Limits;
 use crate::model::Model;
 use crate::models::ModelSubhistory;
 use crate::models::stack_lifetimes::{self, FastPathVerdict, StackAction};
-use crate::search::{Limits, LinearizationOutcome, RealTimeInterval, search};
+use crate::search::{LinearizationOutcome, RealTimeInterval, search};
 use crate::subhistory::{
     FastLinearizabilityResult, KeySubhistory, LinearizationProblem, merge_linearizations,
 };
@@ -266,7 +267,7 @@ impl<'m> ContainerSubhistory<'m> {
 
     /// Checks each element of a set separately. They are independent if the set is never read as a
     /// whole.
-    fn check_per_element(&self) -> FastPathVerdict {
+    fn check_per_element(&self, limits: Limits) -> FastPathVerdict {
         let mut by_value: HashMap<&Value, Vec<u32>, FxBuildHasher> = HashMap::default();
         for (at, (_, one)) in (0..).zip(&self.all) {
             match action_of(one) {
@@ -275,7 +276,7 @@ impl<'m> ContainerSubhistory<'m> {
                 _ => by_value.entry(&one.call.input).or_default().push(at),
             }
         }
-        let limits = Limits { configurations: MAX_CONFIGURATIONS_PER_ELEMENT, ..Limits::NONE };
+        let limits = Limits { configurations: MAX_CONFIGURATIONS_PER_ELEMENT, ..limits };
         let mut orders = Vec::new();
         for indices in by_value.into_values() {
             let own: Vec<(usize, &Operation)> =
@@ -307,12 +308,12 @@ impl KeySubhistory for ContainerSubhistory<'_> {
         self.part.interval(operation)
     }
 
-    fn fast_path(&self) -> FastLinearizabilityResult {
+    fn fast_path(&self, limits: Limits) -> FastLinearizabilityResult {
         let found = match self.part.model.order {
             _ if !self.starts_empty => None,
             RemovalOrder::Fifo | RemovalOrder::Any => None,
             RemovalOrder::Lifo => self.check_lifetimes(),
-            RemovalOrder::ByValue => self.check_per_element(),
+            RemovalOrder::ByValue => self.check_per_element(limits),
         };
         let many = if self.part.model.order == RemovalOrder::ByValue {
             MAX_SET_SEARCH_OPERATIONS

@@ -1,5 +1,6 @@
 //! The sequential specification of versioned registers.
 
+use crate::conditional_put::{ConditionalPut, PutError};
 use crate::history::Operation;
 use crate::model::Model;
 use crate::object_type::InitialValue;
@@ -16,6 +17,24 @@ pub(crate) struct VersionedRegisterModel {
 pub(crate) struct VersionedValue {
     number: Option<i64>,
     value: Option<Value>,
+}
+
+impl VersionedValue {
+    /// Returns the state after a conditional put, unless its error is wrong in this state.
+    fn after(&self, put: &ConditionalPut<'_>) -> Option<Self> {
+        match (put.error, self.number) {
+            (PutError::Version, number) => (number != Some(put.version)).then(|| self.clone()),
+            (PutError::NoKey, number) => {
+                (put.version > 0 && number.unwrap_or(0) == 0).then(|| self.clone())
+            }
+            (PutError::Maybe, Some(number)) if number == put.version => {
+                Some(Self { number: Some(number + 1), value: Some(put.value.clone()) })
+            }
+            (PutError::Maybe, Some(_)) => Some(self.clone()),
+            // Without the version, nobody knows which of the two values the key has now.
+            (PutError::Maybe, None) => Some(Self { number: None, value: None }),
+        }
+    }
 }
 
 impl VersionedRegisterModel {
@@ -42,6 +61,10 @@ impl Model for VersionedRegisterModel {
 
     fn apply(&self, current: &VersionedValue, operation: &Operation) -> Option<VersionedValue> {
         let call = &operation.call;
+        if let Some(put) = call.conditional_put() {
+            return current.after(&put);
+        }
+
         let recorded = call.output.as_ref().unwrap_or(&call.input);
         let (number, value) = match recorded {
             Value::List(two) if two.len() == 2 => (two[0].as_int(), &two[1]),
@@ -82,7 +105,8 @@ impl Model for VersionedRegisterModel {
     }
 
     fn is_read_only(&self, operation: &Operation) -> bool {
-        operation.call.is_read()
+        let put = operation.call.conditional_put();
+        operation.call.is_read() || put.is_some_and(|put| put.error != PutError::Maybe)
     }
 
     fn depends_on_process(&self) -> bool {

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use super::intervals::Time;
+use super::timestamps::Time;
 use crate::event::{EventType, HistoryError, HistoryEvent};
 use crate::value::Value;
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use quorate_files::excerpt;
 use rustc_hash::FxHashSet;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -9,6 +10,7 @@ use serde_json::value::RawValue;
 
 use super::{HistoryFormat, ReadOptions, Sink, json};
 use crate::event::{EventType, HistoryError, HistoryEvent, ReadError};
+use crate::limits::Limits;
 use crate::object_type::InitialValue;
 use crate::value::Value;
 
@@ -52,7 +54,7 @@ enum Step {
     },
 }
 
-fn dbcop(text: &str) -> Result<Sessions, HistoryError> {
+fn dbcop(text: &str, limits: Limits) -> Result<Sessions, ReadError> {
     let invalid = |line: u32, error: serde_json::Error| {
         let message = format!("this is not dbcop's format: {}", json::message(&error));
         HistoryError::new(line + (error.line() as u32).saturating_sub(1), message)
@@ -62,8 +64,13 @@ fn dbcop(text: &str) -> Result<Sessions, HistoryError> {
         false => serde_json::from_str(text).map(|file: File<'_>| file.data),
     };
     let (mut sessions, mut line, mut counted) = (Sessions::new(), 1, 0);
+    let mut count = 0;
     for (session, all) in (0..).zip(data.map_err(|error| invalid(1, error))?) {
         for raw in all.into_iter().map(RawValue::get) {
+            count += 1;
+            if let Some(why) = limits.reached_at(count) {
+                return Err(why.into());
+            }
             let at = raw.as_ptr() as usize - text.as_ptr() as usize;
             (line, counted) = (line + text[counted..at].matches('\n').count() as u32, at);
             let one = serde_json::from_str(raw).map_err(|error| invalid(line, error))?;
@@ -85,13 +92,17 @@ fn line_of_plume(line: &str) -> Option<(Step, i64, i64)> {
     }
 }
 
-fn plume(text: &str) -> Result<Sessions, HistoryError> {
+fn plume(text: &str, limits: Limits) -> Result<Sessions, ReadError> {
     const ABORTED: i64 = -1;
     let (mut sessions, mut begun, mut open) =
         (Sessions::new(), FxHashSet::default(), BTreeMap::new());
     for (line, text) in (1..).zip(text.lines()).filter(|(_, text)| !text.trim().is_empty()) {
-        let message =
-            || format!("a line is r(key,value,session,transaction) or w(...), not {text}");
+        if let Some(why) = limits.reached_at(line as usize) {
+            return Err(why.into());
+        }
+        let message = || {
+            format!("a line is r(key,value,session,transaction) or w(...), not {}", excerpt(text))
+        };
         let (step, session, number) =
             line_of_plume(text).ok_or_else(|| HistoryError::new(line, message()))?;
         let (all, committed) = (sessions.entry(session).or_default(), number != ABORTED);
@@ -101,7 +112,7 @@ fn plume(text: &str) -> Result<Sessions, HistoryError> {
         } else if committed && !begun.insert((session, number)) {
             let message =
                 format!("transaction {number} goes on after a later one of its session has begun");
-            return Err(HistoryError::new(line, message));
+            return Err(HistoryError::new(line, message).into());
         } else {
             open.extend(committed.then_some((session, (number, all.len()))));
             all.push(Transaction { events: vec![step], committed, line });
@@ -125,7 +136,11 @@ pub(super) fn read(
         )
         .into());
     }
-    let sessions = if format == HistoryFormat::Plume { plume(text)? } else { dbcop(text)? };
+    let sessions = if format == HistoryFormat::Plume {
+        plume(text, options.limits)?
+    } else {
+        dbcop(text, options.limits)?
+    };
     let (mut all, mut zeroed) = (Vec::new(), FxHashSet::default());
     for (session, transactions) in &sessions {
         for (at, one) in transactions.iter().enumerate() {

@@ -5,11 +5,17 @@
 use std::str::FromStr;
 
 use super::Fields;
+use super::value_counter::ValueCounter;
 use crate::event::{HistoryError, intern_name};
+use crate::limits::Limits;
 use crate::value::Value;
 
 /// The maximum nesting depth of collections in parsed EDN or JSON values.
 pub(super) const DEPTH_MAX: usize = 64;
+/// The most elements of a collection that are copied to a vector of their exact size.
+const COPIED_ELEMENTS_MAX: usize = 1 << 16;
+/// The length of the longest token that is wrong if its end is missing, such as `\u00e4`.
+const CUT_TOKEN_BYTES: usize = 16;
 /// White space that [`u8::is_ascii_whitespace`] leaves out.
 const VERTICAL_TAB: u8 = 0x0b;
 
@@ -20,11 +26,13 @@ pub(super) struct SyntaxError {
     pub(super) at: usize,
     /// The description of the syntax error, without a final full stop.
     pub(super) message: String,
+    /// Whether more text could remove the error.
+    pub(super) is_unfinished: bool,
 }
 
 impl SyntaxError {
     pub(crate) fn new(at: usize, message: impl Into<String>) -> Self {
-        Self { at, message: message.into() }
+        Self { at, message: message.into(), is_unfinished: false }
     }
 }
 
@@ -35,13 +43,14 @@ pub(super) struct EdnReader<'t> {
     /// A shared stack for the elements of unclosed collections, so that each collection is
     /// allocated only once.
     open: Vec<Value>,
+    values: ValueCounter,
 }
 
 impl<'t> EdnReader<'t> {
     /// Creates a parser that starts at the byte offset `at`, which must be a character boundary.
     #[must_use]
-    pub(super) fn new(text: &'t str, at: usize) -> Self {
-        Self { text, at, open: Vec::new() }
+    pub(super) fn new(text: &'t str, at: usize, limits: Limits) -> Self {
+        Self { text, at, open: Vec::new(), values: ValueCounter::new(limits) }
     }
 
     /// Skips white space and comments, and returns the offset of the next token.
@@ -83,7 +92,15 @@ impl<'t> EdnReader<'t> {
 
     /// Parses a map whose keys are keywords, and appends its fields. Returns the offset of its end.
     pub(super) fn fields(&mut self, fields: &mut Fields<'t>) -> Result<usize, SyntaxError> {
+        self.map_fields(fields).map_err(|error| {
+            let is_unfinished = self.text.len() - self.at.max(error.at) < CUT_TOKEN_BYTES;
+            SyntaxError { is_unfinished, ..error }
+        })
+    }
+
+    fn map_fields(&mut self, fields: &mut Fields<'t>) -> Result<usize, SyntaxError> {
         // A record of Clojure has a tag, such as `#jepsen.history.Op`.
+        self.skip()?;
         if self.peek() == Some(b'#') {
             self.next_token();
         }
@@ -98,6 +115,7 @@ impl<'t> EdnReader<'t> {
             } else if !self.consume(b':') {
                 return Err(SyntaxError::new(at, "a keyword or } must come here"));
             }
+            self.values.add().map_err(|why| SyntaxError::new(at, why))?;
             fields.push((self.next_token().into(), self.parse_value(1)?));
         }
     }
@@ -152,7 +170,8 @@ impl<'t> EdnReader<'t> {
 
     fn parse_value(&mut self, depth: usize) -> Result<Value, SyntaxError> {
         if depth > DEPTH_MAX {
-            let message = format!("values are nested more than {DEPTH_MAX} deep");
+            let message =
+                format!("values are nested more than {DEPTH_MAX} deep, which is the limit");
             return Err(SyntaxError::new(self.at, message));
         }
         let at = self.skip_at(depth)?;
@@ -211,8 +230,10 @@ impl<'t> EdnReader<'t> {
             is_escaped = byte == b'\\' && !is_escaped;
             closes
         };
-        let length = self.text[self.at + 1..].bytes().position(closes);
-        self.at += 2 + length.ok_or_else(|| SyntaxError::new(at, "the string is never closed"))?;
+        let Some(length) = self.text[self.at + 1..].bytes().position(closes) else {
+            return Err(self.unclosed_string(at));
+        };
+        self.at += 2 + length;
         Ok(Value::Symbol(self.text[at..self.at].into()))
     }
 
@@ -223,6 +244,10 @@ impl<'t> EdnReader<'t> {
         loop {
             self.skip_at(depth)?;
             if self.consume(close) {
+                // A copy of a very long collection would double its memory.
+                if first == 0 && self.open.len() > COPIED_ELEMENTS_MAX {
+                    return Ok(std::mem::take(&mut self.open));
+                }
                 let mut parts = Vec::with_capacity(self.open.len() - first);
                 parts.extend(self.open.drain(first..));
                 return Ok(parts);
@@ -231,6 +256,7 @@ impl<'t> EdnReader<'t> {
                 let message = format!("{} is never closed", &self.text[open..=open]);
                 return Err(SyntaxError::new(open, message));
             }
+            self.values.add().map_err(|why| SyntaxError::new(open, why))?;
             match self.small_integer() {
                 Some(number) => self.open.push(Value::Int(number)),
                 None => {
@@ -321,7 +347,12 @@ impl<'t> EdnReader<'t> {
                 character => text.push(character),
             }
         }
-        Err(SyntaxError::new(open, "the string is never closed"))
+        Err(self.unclosed_string(open))
+    }
+
+    fn unclosed_string(&mut self, open: usize) -> SyntaxError {
+        self.at = self.text.len();
+        SyntaxError::new(open, "the string is never closed")
     }
 
     /// Consumes and returns the text up to the next delimiter.
@@ -395,7 +426,7 @@ impl FromStr for Value {
     /// Parses exactly one EDN value.
     fn from_str(text: &str) -> Result<Self, HistoryError> {
         let bad = |message: &str| HistoryError { line: 1, column: None, message: message.into() };
-        let mut reader = EdnReader::new(text, 0);
+        let mut reader = EdnReader::new(text, 0, Limits::NONE);
         let value = reader.next_value().map_err(|error| bad(&error.message))?;
         let value = value.ok_or_else(|| bad("there is no value"))?;
         match reader.skip() {

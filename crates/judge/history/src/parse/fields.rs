@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::clock::Clock;
-use super::intervals::{self, Interval, Time, time};
+use super::intervals::{self, Interval};
+use super::timestamps::{Time, TimeKind, time};
 use super::unread_fields::{self, UnreadFields, is_annotation, may_be_identifier, may_be_server};
 use super::{Fields, HistoryFormat, ReadOptions, Sink, Source};
 use crate::abbreviate::{abbreviate, format_value};
+use crate::conditional_put::{CONDITIONAL_PUT, PutError};
 use crate::event::{EventType, HistoryError, HistoryEvent, OperationName, ReadError, intern_name};
+use crate::limits::Limits;
 use crate::transactions::{has_steps, steps_in};
 use crate::value::Value;
 
@@ -98,7 +101,7 @@ pub(super) struct Interpreter<'a> {
     key_parts: BTreeMap<String, Value>,
     is_skipped: bool,
     is_porcupine: bool,
-    has_dates: Option<bool>,
+    time_kind: Option<TimeKind>,
     /// For each field that all lines have or none: whether the first has it, and that line.
     presence: [Option<(bool, u32)>; Field::VersionRead as usize + 1],
     unread_fields: UnreadFields,
@@ -125,7 +128,7 @@ impl<'a> Interpreter<'a> {
             key_parts: BTreeMap::new(),
             is_skipped: false,
             is_porcupine,
-            has_dates: None,
+            time_kind: None,
             presence,
             unread_fields,
             events: 0,
@@ -134,6 +137,15 @@ impl<'a> Interpreter<'a> {
             records,
             record_bytes,
         }
+    }
+
+    pub(super) fn limits(&self) -> Limits {
+        self.options.limits
+    }
+
+    /// Returns true if it has not been given any map.
+    pub(super) fn is_empty(&self) -> bool {
+        self.line == 0
     }
 
     /// Takes the fields of one map.
@@ -168,7 +180,7 @@ impl<'a> Interpreter<'a> {
             (self.sink)(event)?;
         }
         let bytes = self.record_bytes + self.clocks.iter().map(Clock::bytes).sum::<usize>();
-        if bytes > self.options.bytes_max { Err(ReadError::TooLarge) } else { Ok(()) }
+        if bytes > self.options.limits.bytes { Err(ReadError::TooLarge) } else { Ok(()) }
     }
 
     fn add_times(&mut self, event: &HistoryEvent) -> Result<(), HistoryError> {
@@ -190,7 +202,7 @@ impl<'a> Interpreter<'a> {
     }
 
     pub(super) fn finish(mut self) -> Result<Source, ReadError> {
-        if self.line == 0 {
+        if self.is_empty() {
             let message = "there are no events: write lines such as 0 :invoke :read nil, or maps \
                 in EDN or JSON (docs/reference/history-formats.md)";
             return Err(HistoryError::new(1, message).into());
@@ -265,10 +277,15 @@ impl<'a> Interpreter<'a> {
     }
 
     fn time(&mut self, value: &Value, name: &str) -> Result<Time, String> {
-        let (time, is_date) =
-            (time(value, name)?, matches!(value, Value::Text(_) | Value::Tagged(..)));
-        let is_alike = name == "index" || *self.has_dates.get_or_insert(is_date) == is_date;
-        is_alike.then_some(time).ok_or_else(|| "dates and numbers are mixed: take one kind".into())
+        let (time, kind) = time(value, name)?;
+        let first = if name == "index" { kind } else { *self.time_kind.get_or_insert(kind) };
+        if first == kind {
+            Ok(time)
+        } else if first.min(kind) == TimeKind::Number {
+            Err("dates and numbers are mixed: take one kind".into())
+        } else {
+            Err("only some dates have a time zone: give all an offset, such as +00:00".into())
+        }
     }
 
     /// Refuses the fields of the other form.
@@ -484,6 +501,16 @@ impl<'a> Interpreter<'a> {
         self.source.has_results |= has_result;
         let mut completion = self.common(EventType::Ok)?;
         let (name, value) = (completion.name.clone(), self.known[Field::Value as usize].clone());
+        if name == "put"
+            && let Some(end) = end
+            && self.has(Field::Version)
+            && let Some(error) =
+                self.known[Field::Status as usize].as_ref().and_then(PutError::named)
+        {
+            let argument = self.conditional_put(&mut completion, error)?;
+            return Ok(Interval { start, end, argument, completion });
+        }
+
         completion.kind = self.status(&name, end.is_some())?;
         if completion.kind == EventType::Ok {
             if !has_result && matches!(&*name, "echo" | "send" | "poll" | "final-poll") {
@@ -546,6 +573,22 @@ impl<'a> Interpreter<'a> {
             );
         }
         Ok(kind)
+    }
+
+    /// Makes `error` the result of a put that expects a version. Returns the argument of the put.
+    fn conditional_put(
+        &mut self,
+        completion: &mut HistoryEvent,
+        error: PutError,
+    ) -> Result<Value, String> {
+        self.source.has_versions = true;
+        self.take_error("put");
+        let version = self.take(Field::Version).as_ref().and_then(Value::as_int);
+        let version = version.ok_or("Input.Version and Output.Version must be integers")?;
+        let argument = Value::List(vec![Value::Int(version), self.argument("put")?]);
+        completion.name = CONDITIONAL_PUT.into();
+        completion.value = Value::Text(error.as_str().into());
+        Ok(argument)
     }
 
     /// Turns a put that expects a version, or a get, into an operation of a versioned register.

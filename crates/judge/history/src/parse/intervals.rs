@@ -2,41 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use time::OffsetDateTime;
-use time::format_description::well_known::Rfc3339;
-
+use super::timestamps::Time;
 use super::{Sink, Source};
 use crate::event::{EventType, HistoryError, HistoryEvent, ReadError};
 use crate::history::Operation;
 use crate::value::Value;
-
-/// A time in units of 10⁻¹⁸ of the file's own unit. A float would make close times equal.
-pub(super) type Time = i128;
-
-const DECIMALS: usize = 18;
-
-/// Reads a number, or a date of RFC 3339, from the field `name`.
-pub(super) fn time(value: &Value, name: &str) -> Result<Time, String> {
-    let time = match value {
-        Value::Int(number) => Some(Time::from(*number) * Time::pow(10, DECIMALS as u32)),
-        Value::Symbol(number) => decimal(number),
-        Value::Text(date) => OffsetDateTime::parse(date, &Rfc3339)
-            .ok()
-            .map(|it| it.unix_timestamp_nanos() * 1_000_000_000),
-        Value::Tagged(tag, date) if tag == "inst" => return time(date, name),
-        _ => None,
-    };
-    time.ok_or_else(|| {
-        format!(
-            "the {name} {value} is neither a number nor a date such as \"2025-06-23T13:09:52.4Z\""
-        )
-    })
-}
-
-fn decimal(text: &str) -> Option<Time> {
-    let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    format!("{whole}{fraction:0<DECIMALS$.DECIMALS$}").parse().ok()
-}
 
 /// A whole operation. One that never ended has the largest time.
 pub(super) struct Interval {

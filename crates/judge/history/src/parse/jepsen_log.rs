@@ -5,13 +5,15 @@ use std::borrow::Cow;
 use super::Fields;
 use super::edn::{EdnReader, SyntaxError};
 use super::fields::Interpreter;
-use super::maps::locate;
+use super::input::locate;
 use crate::event::{EventType, HistoryError, ReadError};
+use crate::limits::Limits;
 use crate::value::Value;
 
 const NO_EVENT: &str = "this is no event: write process :type :f value, or ; before a comment";
 
 pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), ReadError> {
+    let limits = interpreter.limits();
     let (plain, mut fields) = (without_colours(text), Vec::new());
     // The end of the first event's prefix, such as `jepsen.util -`. It is empty without a logger.
     let is_comment = |text: &str| text.trim_start().starts_with([';', '#']);
@@ -27,6 +29,9 @@ pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), 
     // Jepsen prints an error as it is, so the error of the latest event may have more lines.
     let mut has_error = false;
     for (line, whole) in (1..).zip(plain.split_inclusive('\n')) {
+        if let Some(why) = limits.reached_at(line as usize) {
+            return Err(why.into());
+        }
         let text = whole.trim_end();
         if text.is_empty() || is_comment(text) {
             continue;
@@ -45,7 +50,7 @@ pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), 
             {
                 Err(SyntaxError::new(at, "two events are in one line: split it"))
             }
-            Some(at) => parse(text, at, &mut fields),
+            Some(at) => parse(text, at, &mut fields, limits),
             None if is_for_events(text, logger)
                 && (!has_error || resembles_event(text, logger)) =>
             {
@@ -59,6 +64,11 @@ pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), 
                 continue;
             }
         };
+        if parsed.is_err()
+            && let Some(why) = limits.reached()
+        {
+            return Err(why.into());
+        }
         match (parsed, last) {
             (Err(_), _) if !whole.ends_with('\n') && interpreter.leave_out_last(line) => {}
             (Err(error), _) => return Err(locate(text, line, error).into()),
@@ -139,8 +149,13 @@ fn resembles_event(line: &str, logger: &str) -> bool {
             && words.get(1).is_none_or(|word| word.starts_with(':'))
 }
 
-fn parse(line: &str, at: usize, fields: &mut Fields<'_>) -> Result<(), SyntaxError> {
-    let mut reader = EdnReader::new(line, at);
+fn parse(
+    line: &str,
+    at: usize,
+    fields: &mut Fields<'_>,
+    limits: Limits,
+) -> Result<(), SyntaxError> {
+    let mut reader = EdnReader::new(line, at, limits);
     // What the nemesis logs need not be EDN.
     let count = if line[at..].starts_with(':') { 1 } else { 4 };
     for name in &["process", "type", "f", "value"][..count] {

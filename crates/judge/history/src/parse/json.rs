@@ -9,6 +9,8 @@ use serde_json::value::RawValue;
 
 use super::Fields;
 use super::edn::{DEPTH_MAX, SyntaxError, number};
+use super::value_counter::ValueCounter;
+use crate::limits::Limits;
 use crate::value::Value;
 
 /// The fields of a JSON object in input order, with their values unparsed.
@@ -45,26 +47,37 @@ pub(super) fn fields<'t>(
     text: &'t str,
     at: usize,
     fields: &mut Fields<'t>,
+    limits: Limits,
 ) -> Result<usize, SyntaxError> {
     let mut objects = serde_json::Deserializer::from_str(&text[at..]).into_iter();
-    let invalid = |why: String| SyntaxError::new(at, format!("this is no JSON object: {why}"));
-    let object = objects.next().ok_or_else(|| invalid("the text ends".into()))?;
-    let RawJsonObject(pairs) = object.map_err(|error| invalid(message(&error)))?;
+    let invalid = |why: &str, is_unfinished: bool| SyntaxError {
+        is_unfinished,
+        ..SyntaxError::new(at, format!("this is no JSON object: {why}"))
+    };
+    let object = objects.next().ok_or_else(|| invalid("the text ends", true))?;
+    let RawJsonObject(pairs) = object.map_err(|error| {
+        // A number that is cut after its sign, its point or its `e` counts as invalid for serde.
+        let is_cut_number = text.ends_with(['-', '+', '.', 'e', 'E']);
+        invalid(&message(&error), error.is_eof() || is_cut_number)
+    })?;
+
+    let mut values = ValueCounter::new(limits);
     for (name, raw) in pairs {
-        fields.push((name, value(raw).map_err(invalid)?));
+        fields.push((name, value(raw, &mut values).map_err(|why| SyntaxError::new(at, why))?));
     }
     Ok(at + objects.byte_offset())
 }
 
-pub(super) fn value(raw: &RawValue) -> Result<Value, String> {
-    next_value(&mut raw.get(), 1)
+pub(super) fn value(raw: &RawValue, values: &mut ValueCounter) -> Result<Value, String> {
+    next_value(&mut raw.get(), 1, values)
 }
 
 /// Parses one value from the start of valid JSON and advances `text`. serde's own value type would
 /// lose the precision of long numbers.
-fn next_value(text: &mut &str, depth: usize) -> Result<Value, String> {
+fn next_value(text: &mut &str, depth: usize, values: &mut ValueCounter) -> Result<Value, String> {
+    values.add()?;
     if depth > DEPTH_MAX {
-        return Err(format!("values are nested more than {DEPTH_MAX} deep"));
+        return Err(format!("values are nested more than {DEPTH_MAX} deep, which is the limit"));
     }
     let (whole, bytes) = (*text, text.as_bytes());
     if let Some(open @ (b'{' | b'[')) = bytes.first() {
@@ -76,7 +89,7 @@ fn next_value(text: &mut &str, depth: usize) -> Result<Value, String> {
                 *text = rest.get(1..).unwrap_or_default();
                 return if *open == b'[' { Ok(Value::List(parts)) } else { object(parts) };
             }
-            parts.push(next_value(&mut rest, depth + 1)?);
+            parts.push(next_value(&mut rest, depth + 1, values)?);
         }
     }
     if bytes.first() == Some(&b'"') {

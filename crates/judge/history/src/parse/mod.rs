@@ -5,11 +5,15 @@ mod dbcop_and_plume;
 mod edn;
 mod field_map;
 mod fields;
+mod input;
 mod intervals;
 mod jepsen_log;
 mod json;
 mod maps;
+mod preamble;
+mod timestamps;
 mod unread_fields;
+mod value_counter;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,10 +23,11 @@ pub(crate) use self::clock::OtherOrder;
 pub use self::field_map::FieldMap;
 use self::fields::Interpreter;
 pub(crate) use self::fields::{has_no_argument, is_plain_write};
-use self::maps::Input;
+use self::input::Input;
+use self::value_counter::ValueCounter;
 use crate::event::{HistoryError, HistoryEvent, ReadError};
+use crate::limits::Limits;
 use crate::object_type::InitialValue;
-use crate::search::Limits;
 use crate::value::Value;
 
 /// A file format for histories.
@@ -82,14 +87,13 @@ pub(crate) struct ReadOptions {
     pub(crate) format: Option<HistoryFormat>,
     pub(crate) map: FieldMap,
     pub(crate) initial: InitialValue,
-    /// The most memory that reading may take, in bytes.
-    pub(crate) bytes_max: usize,
+    pub(crate) limits: Limits,
 }
 
 impl Default for ReadOptions {
     fn default() -> Self {
         let (format, map, initial) = Default::default();
-        Self { format, map, initial, bytes_max: Limits::NONE.bytes }
+        Self { format, map, initial, limits: Limits::NONE }
     }
 }
 
@@ -160,7 +164,8 @@ pub(crate) fn read(
     options: &ReadOptions,
     sink: Sink<'_>,
 ) -> Result<Source, ReadError> {
-    let mut input = Input::new(file, options.bytes_max)?;
+    let mut text = quorate_files::decoded(file);
+    let mut input = Input::new(&mut text, options.limits)?;
     let format = options.format.unwrap_or_else(|| HistoryFormat::of(input.text()));
     let source = Source { format, ..Source::default() };
     if !format.has_real_time() {
@@ -170,6 +175,12 @@ pub(crate) fn read(
     match format {
         HistoryFormat::JepsenLog => jepsen_log::read(input.whole()?, &mut interpreter)?,
         _ => maps::read(&mut input, &mut interpreter)?,
+    }
+    if format == HistoryFormat::JepsenLog
+        && interpreter.is_empty()
+        && let Some(error) = preamble::banner(input.text())
+    {
+        return Err(error.into());
     }
     interpreter.finish()
 }
@@ -183,7 +194,7 @@ impl Value {
     /// Fails unless the text is one value.
     pub fn from_option(text: &str) -> Result<Self, String> {
         if let Ok(raw) = serde_json::from_str(text) {
-            return json::value(raw);
+            return json::value(raw, &mut ValueCounter::new(Limits::NONE));
         }
         Ok(match text.parse().map_err(|error: HistoryError| error.message)? {
             Self::Symbol(word) => Self::Text(word),

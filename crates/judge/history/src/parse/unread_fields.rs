@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::intervals::time;
+use super::timestamps::time;
 use crate::event::HistoryError;
 use crate::value::Value;
 

@@ -9,11 +9,15 @@
 //! The search does not guess which writes were overwritten unseen. A write is pending until it is
 //! observed or due, and may then be hidden just before a write that was linearized in the meantime.
 
+use super::indeterminate_classes::{
+    IndeterminateOperationClass, LiveClasses, indeterminate_classes,
+};
 use super::specification::{
-    IndeterminateOperationClass, Limits, LinearizationFailurePoint, LinearizationOutcome,
-    RealTimeInterval, SequentialSpecification, StopReason, UNOBSERVED_STATE, indeterminate_classes,
+    LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval, SequentialSpecification,
+    UNOBSERVED_STATE,
 };
 use super::visited_configurations::VisitedConfigurations;
+use crate::limits::{Limits, StopReason};
 
 /// The number of search configurations explored between two checks of the time and memory limits.
 const LIMIT_CHECK_INTERVAL: u64 = 64;
@@ -61,6 +65,7 @@ struct DepthFirstSearch<'s> {
     object: &'s mut dyn SequentialSpecification,
     pending: UnlinearizedEventList,
     classes: Vec<IndeterminateOperationClass>,
+    live: LiveClasses,
     visited: VisitedConfigurations,
     /// The untried choices of the operation to linearize next, each with its resulting state, for
     /// all configurations on the search stack. Those of the current one start at `base`.
@@ -82,6 +87,7 @@ impl<'s> DepthFirstSearch<'s> {
             object,
             pending: UnlinearizedEventList::new(intervals),
             classes,
+            live: LiveClasses::default(),
             visited: VisitedConfigurations::with_capacity(intervals.len().min(1024)),
             choices: Vec::new(),
             frames: Vec::with_capacity(intervals.len()),
@@ -102,7 +108,7 @@ impl<'s> DepthFirstSearch<'s> {
             }
             self.explored += 1;
             if (self.explored % LIMIT_CHECK_INTERVAL == 1
-                || self.candidates.len() > HIGH_CONCURRENCY)
+                || self.candidates.len() + self.live.numbers.len() > HIGH_CONCURRENCY)
                 && let Some(limit_reached) = self.limit_reached(limits)
             {
                 return LinearizationOutcome::Stopped(limit_reached);
@@ -155,22 +161,20 @@ impl<'s> DepthFirstSearch<'s> {
             hidden << 2 | u32::from(is_early_write) << 1 | u32::from(must_observe),
         ]);
         self.key.extend(&self.candidates);
-        if !self.visited.insert(&self.key, &self.classes, limit) {
+        self.live.move_to(limit, &self.classes);
+        if !self.visited.insert(&self.key, &self.classes, &self.live.numbers) {
             return;
         }
         self.failure.record(limit, state);
-        for (number, class) in self.classes.iter().enumerate() {
-            if class.matters_until < limit {
-                continue;
-            }
-            let Some(operation) = class.next(limit) else { continue };
+        for &number in &self.live.numbers {
+            let Some(operation) = self.classes[number as usize].next(limit) else { continue };
             if must_observe && self.object.overwrites(operation) {
                 continue;
             }
             self.next.clear();
             self.object.step(state, operation, &mut self.next);
             let fresh = self.next.iter().filter(|next| **next != state);
-            self.choices.extend(fresh.map(|next| (Choice::Indeterminate(number as u32), *next)));
+            self.choices.extend(fresh.map(|next| (Choice::Indeterminate(number), *next)));
         }
         // The most urgent operation goes first, which keeps the others for when they are needed.
         self.candidates.sort_unstable_by_key(|at| self.pending.event_nodes[*at as usize].1);

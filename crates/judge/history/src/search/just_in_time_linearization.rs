@@ -11,11 +11,14 @@ use std::collections::HashMap;
 
 use rustc_hash::FxBuildHasher;
 
+use super::indeterminate_classes::{
+    IndeterminateOperationClass, LiveClasses, indeterminate_classes,
+};
 use super::linearization_path_tree::{LinearizationPathTree, LinearizationStep};
 use super::specification::{
-    IndeterminateOperationClass, Limits, LinearizationFailurePoint, LinearizationOutcome,
-    RealTimeInterval, SequentialSpecification, StopReason, indeterminate_classes,
+    LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval, SequentialSpecification,
 };
+use crate::limits::{Limits, StopReason};
 
 type FastHashMap<K, V> = HashMap<K, V, FxBuildHasher>;
 
@@ -42,28 +45,44 @@ struct LinearizationConfiguration {
     trail: u32,
 }
 
-/// Interned vectors that count, for each equivalence class of indeterminate operations, how many
-/// the search has linearized.
+/// The numbers of the classes of indeterminate operations that the search has used, in ascending
+/// order, each with how many of its operations were linearized.
+type UsageCounts = Vec<(u32, u32)>;
+
+fn count_of(uses: &[(u32, u32)], class: u32) -> u32 {
+    uses.binary_search_by_key(&class, |(number, _)| *number).map_or(0, |at| uses[at].1)
+}
+
+/// Interned [`UsageCounts`].
 #[derive(Default)]
 struct IndeterminateUsageTable {
-    all: Vec<Vec<u32>>,
-    numbers: FastHashMap<Vec<u32>, u32>,
+    all: Vec<UsageCounts>,
+    numbers: FastHashMap<UsageCounts, u32>,
+    bytes: usize,
 }
 
 impl IndeterminateUsageTable {
-    fn intern(&mut self, uses: Vec<u32>) -> u32 {
+    fn intern(&mut self, uses: UsageCounts) -> u32 {
         if let Some(number) = self.numbers.get(&uses) {
             return *number;
         }
         let number = self.all.len() as u32;
+        self.bytes += 2 * (size_of::<UsageCounts>() + size_of_val(&uses[..]));
         self.all.push(uses.clone());
         self.numbers.insert(uses, number);
         number
     }
 
-    fn one_more(&mut self, used: u32, class: usize) -> u32 {
+    /// Counts one more operation of `class`. Only the classes that are `live` keep their counts:
+    /// the others are never used or compared again.
+    fn one_more(&mut self, used: u32, class: u32, live: &[u32]) -> u32 {
+        debug_assert!(live.contains(&class), "the new count would be dropped");
         let mut uses = self.all[used as usize].clone();
-        uses[class] += 1;
+        uses.retain(|(number, _)| live.binary_search(number).is_ok());
+        match uses.binary_search_by_key(&class, |(number, _)| *number) {
+            Ok(at) => uses[at].1 += 1,
+            Err(at) => uses.insert(at, (class, 1)),
+        }
         self.intern(uses)
     }
 }
@@ -82,9 +101,10 @@ struct UndominatedConfigurations {
 struct JustInTimeSearch<'s> {
     object: &'s mut dyn SequentialSpecification,
     classes: Vec<IndeterminateOperationClass>,
-    /// For each equivalence class of indeterminate operations, the state that it produces if it
-    /// overwrites the object's state, as a write does.
-    overwrite_states: Vec<Option<u32>>,
+    live: LiveClasses,
+    /// For a state, the classes of indeterminate operations that overwrite any state with it, as
+    /// a write does.
+    overwriting_classes: FastHashMap<u32, Vec<u32>>,
     uses: IndeterminateUsageTable,
     /// The in-flight operation that each bit position (slot) of a configuration's bit sets stands
     /// for, if any.
@@ -111,14 +131,20 @@ pub(crate) fn search_just_in_time(
     events.sort_unstable();
     let classes = indeterminate_classes(object, intervals);
     let mut uses = IndeterminateUsageTable::default();
-    let used = uses.intern(vec![0; classes.len()]);
+    let used = uses.intern(UsageCounts::new());
     let state = object.initial_state();
     let (slots, next) = (Vec::new(), Vec::new());
-    let overwrite_states = classes.iter().map(|class| overwritten(object, state, class)).collect();
+    let mut overwriting_classes: FastHashMap<u32, Vec<u32>> = FastHashMap::default();
+    for (number, class) in (0..).zip(&classes) {
+        if let Some(written) = overwritten(object, state, class) {
+            overwriting_classes.entry(written).or_default().push(number);
+        }
+    }
     let mut frontier = JustInTimeSearch {
         object,
         classes,
-        overwrite_states,
+        live: LiveClasses::default(),
+        overwriting_classes,
         uses,
         slots,
         now: 0,
@@ -236,6 +262,7 @@ impl JustInTimeSearch<'_> {
         limits: Limits,
     ) -> Result<Result<Vec<LinearizationConfiguration>, Vec<u32>>, StopReason> {
         let bit = 1 << slot;
+        self.live.move_to(self.now, &self.classes);
         let mut after = UndominatedConfigurations::default();
         let mut before = UndominatedConfigurations::default();
         let without = |one: &LinearizationConfiguration| LinearizationConfiguration {
@@ -244,7 +271,10 @@ impl JustInTimeSearch<'_> {
             must_observe: false,
             ..*one
         };
-        for one in all {
+        for (step, one) in all.iter().enumerate() {
+            if let Some(why) = limits.reached_at(step) {
+                return Err(why);
+            }
             if one.done & bit == 0 {
                 before.insert(*one, self);
             }
@@ -256,7 +286,7 @@ impl JustInTimeSearch<'_> {
         while let Some(one) = before.all.get(at).copied() {
             at += 1;
             self.explored += 1;
-            if self.explored.is_multiple_of(64) {
+            if self.explored.is_multiple_of(64) || self.live.numbers.len() > 64 {
                 self.check_limits(limits, before.all.len() + after.all.len())?;
             }
             self.expand(one, |next, frontier| {
@@ -271,7 +301,7 @@ impl JustInTimeSearch<'_> {
         }
         self.slots[slot] = None;
         if !after.all.is_empty() {
-            return Ok(Ok(self.remove_dominated(after.all)));
+            return self.remove_dominated(after.all, limits).map(Ok);
         }
         let mut states: Vec<u32> = Vec::new();
         for one in before.all {
@@ -288,21 +318,29 @@ impl JustInTimeSearch<'_> {
     fn remove_dominated(
         &self,
         mut all: Vec<LinearizationConfiguration>,
-    ) -> Vec<LinearizationConfiguration> {
+        limits: Limits,
+    ) -> Result<Vec<LinearizationConfiguration>, StopReason> {
         if self.classes.is_empty() {
-            return all;
+            return Ok(all);
         }
-        let uses =
-            |one: &LinearizationConfiguration| self.uses.all[one.used as usize].iter().sum::<u32>();
-        all.sort_by_cached_key(uses);
+        all.sort_by_cached_key(|configuration| {
+            let uses = self.uses.all[configuration.used as usize].iter();
+            uses.filter(|(class, _)| self.matters(*class)).map(|(_, count)| count).sum::<u32>()
+        });
+
         let mut minimal = UndominatedConfigurations::default();
-        all.into_iter().for_each(|one| minimal.insert(one, self));
-        minimal.all
+        for (step, configuration) in all.into_iter().enumerate() {
+            if let Some(why) = limits.reached_at(step) {
+                return Err(why);
+            }
+            minimal.insert(configuration, self);
+        }
+        Ok(minimal.all)
     }
 
     fn check_limits(&self, limits: Limits, held: usize) -> Result<(), StopReason> {
         let bytes = held * 2 * size_of::<LinearizationConfiguration>()
-            + self.uses.all.len() * (2 * self.classes.len() + 64)
+            + self.uses.bytes
             + self.object.bytes();
         limits.exceeded(self.explored, bytes + self.trails.bytes()).map_or(Ok(()), Err)
     }
@@ -335,9 +373,11 @@ impl JustInTimeSearch<'_> {
                 self.emit(next, &mut found);
             }
         }
-        for class in 0..self.classes.len() {
-            let uses = self.uses.all[one.used as usize][class];
-            let Some(operation) = self.classes[class].at(uses, self.now) else { continue };
+        // No result that is still to come depends on the other classes, so no order needs them.
+        for at in 0..self.live.numbers.len() {
+            let class = self.live.numbers[at];
+            let uses = count_of(&self.uses.all[one.used as usize], class);
+            let Some(operation) = self.classes[class as usize].at(uses, self.now) else { continue };
             let overwrites = self.object.overwrites(operation);
             if one.must_observe && overwrites {
                 continue;
@@ -346,7 +386,7 @@ impl JustInTimeSearch<'_> {
             for state in self.steps(one.state, operation) {
                 // A write of the present value still matters if it can hide an operation in flight.
                 if state != one.state || hidden != one.hidden {
-                    let used = self.uses.one_more(one.used, class);
+                    let used = self.uses.one_more(one.used, class, &self.live.numbers);
                     let trail = self.record_move(one.trail, operation, state);
                     let next = LinearizationConfiguration {
                         state,
@@ -390,13 +430,17 @@ impl JustInTimeSearch<'_> {
     /// Returns whether the usage counts `one` of indeterminate operations are at least `other` in
     /// every equivalence class that a later completion can depend on, and strictly greater in the
     /// class `more`, if given.
-    fn uses_at_least(&self, one: u32, other: u32, more: Option<usize>) -> bool {
+    fn uses_at_least(&self, one: u32, other: u32, more: Option<u32>) -> bool {
         let (one, other) = (&self.uses.all[one as usize], &self.uses.all[other as usize]);
-        let fits = |class: usize| {
-            let minimal = other[class] + u32::from(more == Some(class));
-            one[class] >= minimal || self.classes[class].matters_until < self.now
-        };
-        (0..self.classes.len()).all(fits)
+        let reaches =
+            |class: u32, least: u32| !self.matters(class) || count_of(one, class) >= least;
+        other.iter().all(|(class, count)| reaches(*class, *count))
+            && more.is_none_or(|class| reaches(class, count_of(other, class) + 1))
+    }
+
+    /// Returns whether this completion or a later one can depend on the operations of a class.
+    fn matters(&self, class: u32) -> bool {
+        self.classes[class as usize].matters_until >= self.now
     }
 }
 
@@ -415,14 +459,13 @@ impl UndominatedConfigurations {
         }
         if !frontier.classes.is_empty() && !one.must_observe {
             let others = self.done.entry(one.done).or_default();
-            let comes = (0..frontier.classes.len())
-                .filter(|class| frontier.overwrite_states[*class] == Some(one.state))
-                .any(|class| {
-                    others.iter().map(|at| &self.all[*at as usize]).any(|other| {
-                        one.hidden & !other.hidden == 0
-                            && frontier.uses_at_least(one.used, other.used, Some(class))
-                    })
-                });
+            let writers = frontier.overwriting_classes.get(&one.state).into_iter().flatten();
+            let comes = writers.copied().any(|class| {
+                others.iter().map(|at| &self.all[*at as usize]).any(|other| {
+                    one.hidden & !other.hidden == 0
+                        && frontier.uses_at_least(one.used, other.used, Some(class))
+                })
+            });
             if comes {
                 return;
             }

@@ -7,6 +7,7 @@
 //! visited one differs only in having used fewer indeterminate operations.
 
 mod depth_first;
+mod indeterminate_classes;
 mod just_in_time_linearization;
 mod linearization_path_tree;
 mod specification;
@@ -15,10 +16,11 @@ mod visited_configurations;
 use depth_first::search_depth_first;
 use just_in_time_linearization::search_just_in_time;
 pub use specification::{
-    Limits, LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval,
-    SequentialSpecification, StopReason,
+    LinearizationFailurePoint, LinearizationOutcome, RealTimeInterval, SequentialSpecification,
 };
-pub(crate) use specification::{UNOBSERVED_STATE, UNOBSERVED_TEXT, halve_time};
+pub(crate) use specification::{UNOBSERVED_STATE, UNOBSERVED_TEXT};
+
+use crate::limits::{Limits, StopReason};
 
 /// Searches for a linearization of the operations `0..intervals.len()`. Adds the number of
 /// configurations explored to `configurations`.

@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 use hashbrown::HashTable;
 use rustc_hash::FxHasher;
 
-use super::specification::IndeterminateOperationClass;
+use super::indeterminate_classes::IndeterminateOperationClass;
 
 /// The set of visited configurations, each a key with the usage counts of the classes of
 /// indeterminate operations. A configuration is pruned if a visited one has the same key and no
@@ -37,17 +37,18 @@ impl VisitedConfigurations {
     }
 
     /// Records a search configuration as visited. Returns false if an earlier one with the same key
-    /// had used no more indeterminate operations, so that this one can be pruned.
+    /// had used no more indeterminate operations, so that this one can be pruned. Only the
+    /// classes with the numbers `live` count.
     pub(crate) fn insert(
         &mut self,
         key: &[u32],
         classes: &[IndeterminateOperationClass],
-        limit: u32,
+        live: &[u32],
     ) -> bool {
         let Self { arena, table, used } = self;
         // The arena's 32-bit offsets are exhausted (16 GiB), so further configurations are not
         // cached.
-        if arena.len() + key.len() + 2 * classes.len() > NONE as usize {
+        if arena.len() + key.len() + 2 * live.len() > NONE as usize {
             return true;
         }
         let hash = hash_of(key);
@@ -76,9 +77,10 @@ impl VisitedConfigurations {
             }
         };
         let start = arena.len() as u32;
-        for (number, class) in classes.iter().enumerate() {
-            if class.used > 0 && class.matters_until >= limit {
-                arena.extend([number as u32, class.used]);
+        for &number in live {
+            let class = &classes[number as usize];
+            if class.used > 0 {
+                arena.extend([number, class.used]);
             }
         }
         used.push((start, arena.len() as u32 - start, before));

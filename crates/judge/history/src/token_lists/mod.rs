@@ -16,6 +16,7 @@ mod tokens;
 mod unique_values;
 
 use crate::history::Operation;
+use crate::limits::Limits;
 use crate::object_type::InitialValue;
 use crate::search::RealTimeInterval;
 use crate::subhistory::{FastLinearizabilityResult, KeySubhistory, LinearizationProblem};
@@ -37,7 +38,7 @@ impl KeySubhistory for TokenListSubhistory<'_> {
         self.intervals[operation as usize]
     }
 
-    fn fast_path(&self) -> FastLinearizabilityResult {
+    fn fast_path(&self, _: Limits) -> FastLinearizabilityResult {
         check_unique_values(self)
     }
 

@@ -1,8 +1,6 @@
 //! Checks a history against one isolation level: decides it, shrinks a violation, and verifies the
 //! result.
 
-use std::time::{Duration, Instant};
-
 use rustc_hash::FxHashSet;
 
 use super::anomaly::{Anomaly, explain};
@@ -15,9 +13,9 @@ use super::{
     Transaction, Transactions, strict_serializability,
 };
 use crate::abbreviate::format_value;
+use crate::limits::{Limits, StopReason, halve_time};
 use crate::object_type::InitialValue;
 use crate::quick_xplain::quick_xplain;
-use crate::search::{Limits, StopReason, halve_time};
 
 /// The verdict of checking transactions against an isolation level.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -44,9 +42,6 @@ const BRUTE_FORCE_LIMITS: (usize, u64) = (64, 3_000_000);
 
 /// The rounds of the solver, for each transaction, in a brief attempt at a level.
 const BRIEF_ROUNDS: u64 = 100;
-
-/// The time allowed for shrinking a violation even if the time budget is exhausted.
-const MIN_SHRINK_TIME: Duration = Duration::from_secs(3);
 
 /// Checks whether transactions satisfy an isolation level, given the initial value of the
 /// registers.
@@ -88,6 +83,10 @@ pub(super) fn check_with(
         Effort::Brief => checker.decide_briefly(all),
         Effort::Full => checker.decide(all),
     };
+    if let Some(why) = limits.reached() {
+        return Verdict::Stopped(why);
+    }
+
     match decision {
         Decision::Holds(certificate) => {
             match verify_certificate(all, level, initial, &certificate) {
@@ -100,11 +99,14 @@ pub(super) fn check_with(
             let mut steps = seeds.iter().flat_map(|at| all.steps(*at)).chain(0..all.accesses.len());
             match steps.find(|step| is_guess(*step)).filter(|_| !checker.is_violated(all)) {
                 None => checker.shrink_and_explain(all, &seeds),
-                Some(step) => Verdict::Undecided(format!(
-                    "there is an anomaly, unless key {} initially had a value that is written \
-                     later; give the initial value with --initial",
-                    format_value(&all.key(all.accesses[step].key()))
-                )),
+                Some(step) => match limits.reached() {
+                    Some(why) => Verdict::Stopped(why),
+                    None => Verdict::Undecided(format!(
+                        "there is an anomaly, unless key {} initially had a value that is written \
+                         later; give the initial value with --initial",
+                        format_value(&all.key(all.accesses[step].key()))
+                    )),
+                },
             }
         }
         Decision::Stopped(stop_reason) => Verdict::Stopped(stop_reason),
@@ -256,24 +258,22 @@ impl IsolationChecker<'_> {
             self.initial.known().is_none().then(|| {
                 all.restricted(&all.indices().collect::<Vec<_>>(), |step| !is_guess(step))
             });
-        !self.limits.is_past_deadline()
+        self.limits.reached().is_none()
             && matches!(self.decide(certain.as_ref().unwrap_or(all)), Decision::Violated(_))
     }
 
     /// Shrinks a violation to a minimal set of transactions and steps, explains it and verifies it.
     fn shrink_and_explain(self, all: &Transactions, seeds: &[u32]) -> Verdict {
-        let deadline = self.limits.deadline.map(|end| end.max(Instant::now() + MIN_SHRINK_TIME));
-        let checker = Self { limits: Limits { deadline, ..self.limits }, ..self };
         // Grow a neighbourhood of the seeds until it violates the level by itself.
         let mut radius = 0;
         let (near, history) = loop {
             let near = neighbourhood(all, seeds, radius);
             let history = all.restricted(&near, |_| true);
-            if near.len() == all.len() || checker.is_violated(&history) {
+            if near.len() == all.len() || self.is_violated(&history) {
                 break (near, history);
             }
-            if checker.limits.is_past_deadline() {
-                return Verdict::Stopped(StopReason::Time);
+            if let Some(why) = self.limits.reached() {
+                return Verdict::Stopped(why);
             }
             radius = 8 * radius.max(1);
         };
@@ -282,19 +282,24 @@ impl IsolationChecker<'_> {
             kept.sort_unstable();
             (history.restricted(&kept, |_| true), kept)
         };
-        let mut weakest = |kept: &[u32]| checker.is_violated(&restricted(kept).0);
+        let mut weakest =
+            |kept: &[u32]| self.limits.reached().is_none() && self.is_violated(&restricted(kept).0);
         let indices: Vec<u32> = history.indices().collect();
         let (minimal, kept) =
             restricted(&quick_xplain(&mut weakest, &mut Vec::new(), false, &indices));
-        if checker.limits.is_past_deadline() {
-            return Verdict::Stopped(StopReason::Time);
+        if let Some(why) = self.limits.reached() {
+            return Verdict::Stopped(why);
         }
         let violates =
-            |level: &IsolationLevel| Self { level: *level, ..checker }.is_violated(&minimal);
+            |level: &IsolationLevel| Self { level: *level, ..self }.is_violated(&minimal);
         let weaker =
             IsolationLevel::ALL.into_iter().rev().filter(|weaker| self.level.implies(*weaker));
         let weakest = weaker.into_iter().find(violates).unwrap_or(self.level);
-        let minimal = Self { level: weakest, ..checker }.shrink_steps(&minimal);
+        let minimal = Self { level: weakest, ..self }.shrink_steps(&minimal);
+        // After a limit every part seems to hold, so what is left need not be minimal.
+        if let Some(why) = self.limits.reached() {
+            return Verdict::Stopped(why);
+        }
         let initial = minimal.initial(self.initial);
         let mut anomaly = explain(&minimal, weakest, &initial);
         match verify::verify_anomaly(&minimal, &anomaly, &initial) {
@@ -326,7 +331,8 @@ impl IsolationChecker<'_> {
             all.restricted(&transactions, |step| steps.contains(&(step as u32)))
         };
         let steps: Vec<u32> = (0..all.accesses.len() as u32).collect();
-        let mut is_violated = |steps: &[u32]| self.is_violated(&with(steps));
+        let mut is_violated =
+            |steps: &[u32]| self.limits.reached().is_none() && self.is_violated(&with(steps));
         let mut kept = quick_xplain(&mut is_violated, &mut Vec::new(), false, &steps);
         // A list is not cut between two appends of one element, so QuickXplain can miss that equal
         // steps may go together, and others after them.
@@ -352,6 +358,9 @@ fn solve(
     repeats: DuplicateWritePolicy,
     limits: Limits,
 ) -> Decision {
+    if let Some(why) = limits.reached() {
+        return Decision::Stopped(why);
+    }
     match InferredKeyVersions::new(all, level.isolation, initial, repeats) {
         Err(local) => Decision::Violated(local.transactions),
         Ok(versions) => {

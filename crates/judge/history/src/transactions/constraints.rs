@@ -14,7 +14,7 @@ use super::versions::InferredKeyVersions;
 use super::{
     Isolation, IsolationCertificate, IsolationLevel, NONE, Precedence, Transactions, VisibleCommits,
 };
-use crate::search::{Limits, StopReason};
+use crate::limits::{Limits, StopReason};
 
 /// The reason why no valid commit order was found.
 pub(super) enum CommitOrderFailure {
@@ -63,16 +63,23 @@ pub(super) fn find_commit_order(
         Precedence::RealTime => constraints.add_real_time(),
     }
     for key in 0..all.keys.len() as u32 {
+        if let Some(why) = limits.reached_at(key as usize) {
+            return Err(CommitOrderFailure::Stopped(why));
+        }
         constraints.add_dependencies(key);
         if level.isolation >= Isolation::Prefix {
             constraints.add_anti_dependencies(key);
         }
     }
     match level.isolation {
-        Isolation::ReadAtomic => constraints.add_atomic_visibility()?,
+        Isolation::ReadAtomic => constraints.add_atomic_visibility(limits)?,
         Isolation::Causal => constraints.add_causal_visibility(limits)?,
         _ => {}
     }
+    if let Some(why) = limits.reached() {
+        return Err(CommitOrderFailure::Stopped(why));
+    }
+
     let CommitOrderConstraints { graph, intervals, .. } = &constraints;
     let successors = graph.successors();
     let sorted = graph.sort(&successors).map_err(CommitOrderFailure::Violated)?;

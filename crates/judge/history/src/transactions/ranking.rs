@@ -2,8 +2,8 @@
 
 use super::check::{Effort, check_with};
 use super::{Anomaly, Isolation, IsolationLevel, Precedence, Transactions, Verdict};
+use crate::limits::{Limits, halve_time};
 use crate::object_type::InitialValue;
-use crate::search::{Limits, halve_time};
 
 /// The place of a history among the isolation levels.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -46,7 +46,9 @@ pub fn strongest(
             continue;
         }
         let is_last = levels.iter().all(|other| *other == level || known.settles(*other));
-        let limits = if is_last { limits } else { halve_time(limits) };
+        // A brief attempt halves its time itself, and needs the rest to explain a violation.
+        let limits =
+            if is_last || matches!(effort, Effort::Brief) { limits } else { halve_time(limits) };
         let found = check_with(effort, all, level, initial, limits);
         match &found {
             Verdict::Holds(_) => {

@@ -8,9 +8,10 @@ use super::{
     InternedMicroOp, IsolationCertificate, NONE, TransactionOutcome, Transactions, VisibleCommits,
 };
 use crate::history::{Operation, OperationCall};
+use crate::limits::Limits;
 use crate::model::Model;
 use crate::models::ModelSubhistory;
-use crate::search::{self, Limits, search};
+use crate::search::{self, search};
 use crate::subhistory::{KeySubhistory, LinearizationProblem};
 use crate::value::Value;
 

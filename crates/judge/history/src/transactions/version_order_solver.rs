@@ -14,7 +14,7 @@ use rustc_hash::FxHashMap;
 
 use super::NONE;
 use super::precedence_graph::CsrGroups;
-use crate::search::{Limits, StopReason};
+use crate::limits::{Limits, StopReason};
 
 /// The period between two nodes in which a resource is held exclusively. The graph has a path from
 /// `start` to `end`.

@@ -8,7 +8,7 @@ use rustc_hash::FxHashMap;
 
 use super::constraints::{CommitOrderConstraints, CommitOrderFailure};
 use super::{InternedMicroOp, NONE};
-use crate::search::{Limits, StopReason};
+use crate::limits::{Limits, StopReason};
 
 /// A read of a version that another transaction wrote, or of the initial version.
 #[derive(Clone, Copy)]
@@ -70,10 +70,16 @@ impl<'a> CommitOrderConstraints<'a> {
         Ok(())
     }
 
-    pub(super) fn add_atomic_visibility(&mut self) -> Result<(), CommitOrderFailure> {
+    pub(super) fn add_atomic_visibility(
+        &mut self,
+        limits: Limits,
+    ) -> Result<(), CommitOrderFailure> {
         let mut of_session: FxHashMap<(u32, u32), VersionWriter> = FxHashMap::default();
         let mut reads: FxHashMap<u32, u32> = FxHashMap::default();
         for reader in self.all.indices().filter(|at| self.all.is_committed(*at)) {
+            if let Some(why) = limits.reached_at(reader as usize) {
+                return Err(CommitOrderFailure::Stopped(why));
+            }
             reads.clear();
             reads.extend(self.accesses(reader, false));
             for transaction in self.sources(reader) {
@@ -166,8 +172,8 @@ impl<'a> CommitOrderConstraints<'a> {
             if bytes > limits.bytes {
                 return Err(CommitOrderFailure::Stopped(StopReason::Memory));
             }
-            if position % 1024 == 0 && limits.is_past_deadline() {
-                return Err(CommitOrderFailure::Stopped(StopReason::Time));
+            if let Some(why) = limits.reached_at(position as usize) {
+                return Err(CommitOrderFailure::Stopped(why));
             }
         }
         Ok(())

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use crate::conditional_put::PutError;
 use crate::history::{Operation, OperationCall, REFUSED_CAS};
 use crate::object_type::{InitialValue, ObjectType};
 use crate::value::Value;
@@ -233,6 +234,20 @@ fn apply_to_versioned<'h>(
     value: &mut Option<&'h Value>,
     call: &'h OperationCall,
 ) -> bool {
+    if let Some(put) = call.conditional_put() {
+        let matches = *version == Some(put.version);
+        if put.error == PutError::Maybe && matches {
+            (*version, *value) = (Some(put.version + 1), Some(put.value));
+        } else if put.error == PutError::Maybe && version.is_none() {
+            *value = None;
+        }
+        return match put.error {
+            PutError::Version => !matches,
+            PutError::NoKey => put.version != 0 && matches!(version, None | Some(0)),
+            PutError::Maybe => true,
+        };
+    }
+
     let (reported, operand) = match (call.output.as_ref().unwrap_or(&call.input), &call.input) {
         (Value::List(two), _) if two.len() == 2 => (two[0].as_int(), &two[1]),
         (nil @ Value::Nil, _) if call.is_read() => (None, nil),

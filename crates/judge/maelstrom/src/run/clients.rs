@@ -8,24 +8,30 @@ use std::collections::BTreeMap;
 use serde_json::{Value as Json, json};
 
 use super::{
-    CLIENT_DELAY, CONVERGENCE_TIMEOUT, MaelstromSimulation, RETRY_INTERVAL, ScheduledEvent,
+    CLIENT_DELAY, Client, MaelstromSimulation, RETRY_INTERVAL, START_TIMEOUT, ScheduledEvent,
     SimulationPhase,
 };
 use crate::diagram_events::{NodeTraceEventKind, summarise_body};
+use crate::interruption::Interruption;
 use crate::node_process::NodeProcess;
 use crate::workload::outcome::{CompletedRequest, RequestOutcome};
-use crate::workload::{Workload, advance_offsets, event};
+use crate::workload::{Workload, acknowledged_offsets, advance_offsets, event, malformed, poll};
 
-/// The timeout of a client request other than `init`, in microseconds.
-const TIMEOUT: u64 = 1_000_000;
+/// The pause after a final poll that has returned nothing, in microseconds.
+const POLL_INTERVAL: u64 = 200_000;
 
 impl MaelstromSimulation<'_> {
     /// Sends each node its `init` message and, for the broadcast workload, the `topology`.
-    pub(super) fn initialise_nodes(&mut self) -> Result<(), String> {
+    pub(super) fn initialise_nodes(&mut self) -> Result<(), Interruption> {
         let all: Vec<Json> = (0..self.plan.nodes).map(|at| self.init(at)).collect();
         self.request_all(|at| all[at].clone())?;
         if let Some(topology) = self.topology() {
             self.request_all(|_| topology.clone())?;
+        }
+        if let Some(message) =
+            self.completed.iter().find_map(|one| malformed(self.plan.workload, one))
+        {
+            return Err(message.into());
         }
         let Some(silent) = self.completed.iter().find(|one| one.reply().is_none()) else {
             return Ok(());
@@ -35,13 +41,14 @@ impl MaelstromSimulation<'_> {
             "n{at} does not answer `{request}`. It must print `{request}_ok` with `in_reply_to` \
              on one line, and flush its output{}",
             self.nodes[at].as_ref().map(NodeProcess::stderr_tail).unwrap_or_default()
-        ))
+        )
+        .into())
     }
 
-    /// For `lin-kv`, waits until a read is served or `CONVERGENCE_TIMEOUT` has passed, because the
+    /// For `lin-kv`, waits until a read is served or `START_TIMEOUT` has passed, because the
     /// nodes may have to elect a leader first.
-    pub(super) fn await_service(&mut self) -> Result<(), String> {
-        let end = self.now + CONVERGENCE_TIMEOUT;
+    pub(super) fn await_service(&mut self) -> Result<(), Interruption> {
+        let end = self.now + START_TIMEOUT;
         while self.plan.workload == Workload::LinKv && self.now < end {
             self.completed.clear();
             self.request_all(|_| json!({"type": "read", "key": 0}))?;
@@ -75,7 +82,10 @@ impl MaelstromSimulation<'_> {
     }
 
     /// Sends one request to each node, and waits until all are answered or time out.
-    pub(super) fn request_all(&mut self, request: impl Fn(usize) -> Json) -> Result<(), String> {
+    pub(super) fn request_all(
+        &mut self,
+        request: impl Fn(usize) -> Json,
+    ) -> Result<(), Interruption> {
         (0..self.plan.nodes).for_each(|at| self.send_request(at, request(at)));
         while self.clients.iter().any(|client| client.pending.is_some()) {
             self.step(self.now + RETRY_INTERVAL)?;
@@ -104,10 +114,12 @@ impl MaelstromSimulation<'_> {
         self.record_history(client, &body, None);
         let message = self.envelope(client, body.clone());
         let id = self.count;
-        let timeout = if body["type"] == "init" { CONVERGENCE_TIMEOUT } else { TIMEOUT };
+        let timeout =
+            if body["type"] == "init" { START_TIMEOUT } else { self.plan.workload.timeout() };
         self.clients[client].pending = Some((id, body));
         self.push(CLIENT_DELAY, ScheduledEvent::Deliver(self.node_of(client), message, None));
-        self.push(timeout, ScheduledEvent::Timeout(client, id));
+        self.push(timeout, ScheduledEvent::Timeout(client));
+        self.clients[client].timeout = (self.now + timeout, self.count);
     }
 
     /// Sends a client's next request, or schedules it if it is not yet due. Does nothing while the
@@ -147,6 +159,7 @@ impl MaelstromSimulation<'_> {
     /// schedules its next one.
     pub(super) fn complete_request(&mut self, client: usize, answer: RequestOutcome) {
         let Some((_, body)) = self.clients[client].pending.take() else { return };
+        self.queue.remove(&self.clients[client].timeout);
         self.record_history(client, &body, Some(&answer));
         if answer == RequestOutcome::Unknown && self.phase != SimulationPhase::Start {
             self.clients[client].process += self.clients.len();
@@ -172,16 +185,41 @@ impl MaelstromSimulation<'_> {
         self.history.extend([&event.to_string(), "\n"]);
     }
 
-    /// Makes the final reads, after the last fault. Kafka logs are polled from start to end.
-    pub(super) fn final_reads(&mut self) -> Result<(), String> {
+    /// Waits for the nodes to recover, and then makes the final reads, if the workload has any.
+    ///
+    /// Each node is asked once, as in Maelstrom. Asking again after a wrong answer would pass a
+    /// node whose reads can be stale at any time.
+    pub(super) fn final_reads(&mut self) -> Result<(), Interruption> {
+        if self.plan.workload == Workload::Kafka {
+            self.idle(self.plan.recovery)?;
+            self.final_polls()?;
+        } else if self.plan.workload.has_final_read() {
+            self.idle(self.plan.recovery)?;
+            self.request_all(|_| json!({"type": "read"}))?;
+        }
+        Ok(())
+    }
+
+    /// Polls the logs from start to end. A poll may return any number of messages, even none. So,
+    /// as in Maelstrom, the clients go on for a while if they lack a message that was acknowledged.
+    fn final_polls(&mut self) -> Result<(), Interruption> {
         self.clients.iter_mut().for_each(|client| client.polled.clear());
-        let mut before = Vec::new();
+        let acknowledged = acknowledged_offsets(&self.completed);
+        let is_behind = |client: &Client| {
+            acknowledged.iter().any(|(key, offset)| client.polled.get(key) < Some(offset))
+        };
+        let end = self.now + self.plan.recovery;
+
         // Each further poll needs at least one more message, unless a node invents messages.
-        for _ in 0..=self.plan.requests.len() {
-            let firsts = self.clients.iter().take(self.plan.nodes);
-            let requests: Vec<Json> =
-                firsts.filter_map(|one| self.plan.workload.final_request(&one.polled)).collect();
-            if requests == before {
+        let (mut before, mut advances) = (Vec::new(), 0);
+        while advances <= self.plan.requests.len() {
+            let firsts = &self.clients[..self.plan.nodes];
+            let requests: Vec<Json> = firsts.iter().map(|client| poll(&client.polled)).collect();
+            if requests != before {
+                advances += 1;
+            } else if self.now < end && firsts.iter().any(is_behind) {
+                self.idle(POLL_INTERVAL)?;
+            } else {
                 break;
             }
             self.request_all(|node| requests[node].clone())?;

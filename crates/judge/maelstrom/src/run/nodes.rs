@@ -1,22 +1,51 @@
 //! Manages the nodes of a run: injects their outages and routes their messages.
 
+use quorate_files::excerpt;
+use quorate_history::StopReason;
 use serde_json::{Value as Json, json};
 
 use super::{CLIENT_DELAY, MaelstromSimulation, ScheduledEvent, SimulationPhase};
 use crate::diagram_events::{NodeTraceEventKind, summarise_body};
 use crate::disk::NodeDisk;
+use crate::interruption::Interruption;
 use crate::node_process::NodeProcess;
 use crate::request_and_fault_plan::{NodeOutage, OutageKind};
+use crate::services::SERVICE_NAMES;
+use crate::working_folder::WorkingFolder;
 use crate::workload::outcome::RequestOutcome;
+
+/// The maximum length of the event queue, which holds mostly messages in flight.
+const QUEUE_MAX: usize = 200_000;
+const FLOOD: &str = "the nodes flood the network: 200,000 messages are on their way";
+
+/// The most memory that a byte of a message takes, once the message is parsed and has been copied
+/// for its receivers and its fault.
+const MEMORY_PER_MESSAGE_BYTE: usize = 64;
+
+/// Returns the number in a name such as `n3`, if it has this letter and is below `count`.
+fn number(name: &str, letter: char, count: usize) -> Option<usize> {
+    name.strip_prefix(letter)?.parse().ok().filter(|number| *number < count)
+}
 
 impl<'p> MaelstromSimulation<'p> {
     /// Starts the process of a node, on its previous disk or a new one.
-    pub(super) fn spawn(&mut self, at: usize) -> Result<(), String> {
-        let command = &self.program.command;
-        let failed = |error| format!("{} cannot be started: {error}", command.join(" "));
-        let disk = self.disks[at].take().map_or_else(NodeDisk::new, Ok).map_err(failed)?;
-        let log = self.program.log.as_ref().map(|folder| folder.join(format!("n{at}.log")));
-        self.nodes[at] = Some(NodeProcess::start(command, &disk, log.as_deref()).map_err(failed)?);
+    pub(super) fn spawn(&mut self, at: usize) -> Result<(), Interruption> {
+        let (command, limits) = (&self.program.command, self.limits);
+        let failed =
+            |why: Interruption| why.about(&format!("{} cannot be started:", command.join(" ")));
+        let folder = match &mut self.folder {
+            Some(folder) => folder,
+            none => none.insert(WorkingFolder::list(command, limits).map_err(failed)?),
+        };
+        let disk = match self.disks[at].take() {
+            Some(disk) => disk,
+            None => NodeDisk::new(folder, &limits).map_err(failed)?,
+        };
+
+        let log = self.program.log_file(at);
+        let node =
+            NodeProcess::start(&disk.command(folder, command), &disk, log.as_deref(), limits);
+        self.nodes[at] = Some(node.map_err(|error| failed(error.into()))?);
         self.disks[at] = Some(disk);
         Ok(())
     }
@@ -44,7 +73,7 @@ impl<'p> MaelstromSimulation<'p> {
     }
 
     /// Resumes or restarts a node, unless another outage still affects it.
-    pub(super) fn restart(&mut self, at: usize) -> Result<(), String> {
+    pub(super) fn restart(&mut self, at: usize) -> Result<(), Interruption> {
         if self.outage(at).is_some() {
             return Ok(());
         }
@@ -69,7 +98,7 @@ impl<'p> MaelstromSimulation<'p> {
         to: usize,
         message: Json,
         sent: Option<usize>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Interruption> {
         let is_up = self.nodes[to].is_some();
         if self.nodes[to].as_ref().is_some_and(|node| node.is_paused) {
             let left = self.outage(to).map_or(0, |pause| pause.until - self.elapsed());
@@ -89,7 +118,7 @@ impl<'p> MaelstromSimulation<'p> {
         self.deliver(to, &message)
     }
 
-    fn deliver(&mut self, to: usize, message: &Json) -> Result<(), String> {
+    fn deliver(&mut self, to: usize, message: &Json) -> Result<(), Interruption> {
         let Some(node) = &mut self.nodes[to] else { return Ok(()) };
         let text = message.to_string();
         node.send(&text);
@@ -97,7 +126,7 @@ impl<'p> MaelstromSimulation<'p> {
         self.wait_until_idle(to, self.used_timers && message["body"]["type"] != "init")
     }
 
-    fn wait_until_idle(&mut self, at: usize, only_write: bool) -> Result<(), String> {
+    fn wait_until_idle(&mut self, at: usize, only_write: bool) -> Result<(), Interruption> {
         let Some(node) = &mut self.nodes[at] else { return Ok(()) };
         let waited = node.wait_until_idle(only_write);
         self.used_timers |= node.never_sleeps;
@@ -107,29 +136,29 @@ impl<'p> MaelstromSimulation<'p> {
         }
         // Route first: if the node has exited, an invalid output line is the more useful error.
         self.route(at)?;
-        waited.map_err(|error| format!("n{at} {error}"))
+        waited.map_err(|why| why.about(&format!("n{at}")))
     }
 
     /// Routes the messages that a node has printed. Returns whether there were any.
-    pub(super) fn route(&mut self, from: usize) -> Result<bool, String> {
+    pub(super) fn route(&mut self, from: usize) -> Result<bool, Interruption> {
         let Some(node) = &mut self.nodes[from] else { return Ok(false) };
-        let lines = node.take_lines().map_err(|error| format!("n{from} {error}"))?;
+        let lines = node.take_lines().map_err(|why| why.about(&format!("n{from}")))?;
         for line in lines.lines().filter(|line| !line.trim().is_empty()) {
-            let message: Json = serde_json::from_str(line).unwrap_or_default();
-            let (Some(to), body @ Json::Object(_)) = (message["dest"].as_str(), &message["body"])
-            else {
-                return Err(format!(
-                    "n{from} printed an invalid message: {line:.200} (a message has `src`, `dest` \
-                     and `body`; use standard error for logs)"
-                ));
-            };
-            let number = |kind: char, count: usize| {
-                to.strip_prefix(kind)?.parse::<usize>().ok().filter(|at| *at < count)
-            };
-            if let Some(to) = number('n', self.plan.nodes) {
+            Interruption::check(&self.limits)?;
+            if line.len() * MEMORY_PER_MESSAGE_BYTE > self.limits.bytes_left() {
+                return Err(Interruption::Limit(StopReason::Memory));
+            } else if self.queue.len() > QUEUE_MAX {
+                return Err(String::from(FLOOD).into());
+            }
+
+            let message = self.parse(line).map_err(|rule| {
+                format!("n{from} printed an invalid message: {} ({rule})", excerpt(line))
+            })?;
+            let (to, body) = (message["dest"].as_str().unwrap_or_default(), &message["body"]);
+            if let Some(to) = number(to, 'n', self.plan.nodes) {
                 self.bytes += line.len() as u64;
                 self.send(from, to, message);
-            } else if let Some(client) = number('c', self.clients.len()) {
+            } else if let Some(client) = number(to, 'c', self.clients.len()) {
                 self.push(CLIENT_DELAY, ScheduledEvent::Reply(client, body.clone()));
             } else {
                 let delay = self.seed.delay((from, to, summarise_body(body)));
@@ -139,14 +168,48 @@ impl<'p> MaelstromSimulation<'p> {
         Ok(!lines.is_empty())
     }
 
+    /// Parses a line that a node has printed. The error is the rule of Maelstrom that it breaks.
+    fn parse(&self, line: &str) -> Result<Json, &'static str> {
+        const FIELDS: &str = "a message has `src`, `dest` and `body`; use standard error for logs";
+        let message: Json = serde_json::from_str(line).map_err(|error| {
+            let is_deep = error.to_string().starts_with("recursion limit");
+            if is_deep {
+                "values are nested more than 127 deep, which is the limit"
+            } else {
+                FIELDS
+            }
+        })?;
+        let (Some(source), Json::String(_), Json::Object(_)) =
+            (message["src"].as_str(), &message["dest"], &message["body"])
+        else {
+            return Err(FIELDS);
+        };
+
+        let is_known = |(name, value): (&String, &Json)| {
+            matches!(name.as_str(), "src" | "dest" | "body") || name == "id" && value.is_i64()
+        };
+        if !message.as_object().is_some_and(|fields| fields.iter().all(is_known)) {
+            return Err(
+                "besides `src`, `dest` and `body`, a message may have only an integer `id`",
+            );
+        }
+        // A node may pass on a message under the name of its first sender.
+        let exists = number(source, 'n', self.plan.nodes).is_some()
+            || number(source, 'c', self.clients.len()).is_some()
+            || SERVICE_NAMES.contains(&source);
+        if exists { Ok(message) } else { Err("its `src` is not the `node_id` that `init` gave") }
+    }
+
     pub(super) fn serve(
         &mut self,
         from: usize,
         service: String,
         body: &Json,
-    ) -> Result<(), String> {
+    ) -> Result<(), Interruption> {
         let Some(mut answer) = self.services.handle(&service, from, body) else {
-            return Err(format!("n{from} sends to `{service}`, which does not exist"));
+            return Err(
+                format!("n{from} sends to `{}`, which does not exist", excerpt(&service)).into()
+            );
         };
         answer["in_reply_to"] = body["msg_id"].clone();
         let message = json!({"src": service, "dest": format!("n{from}"), "body": answer});
@@ -159,9 +222,11 @@ impl<'p> MaelstromSimulation<'p> {
         let text = summarise_body(&message["body"]);
         let sent = self.events.len();
         self.record_event(from, NodeTraceEventKind::Sent(to, text));
-        let delays = match from == to || self.phase != SimulationPhase::Load {
-            true => vec![CLIENT_DELAY],
-            false => self.links.delays(from, to, &message["body"]),
+        let delays = match self.phase {
+            // With the short delay, nodes that never stop talking would make the recovery very long.
+            SimulationPhase::End => vec![self.seed.delay(("recovery", sent))],
+            SimulationPhase::Load if from != to => self.links.delays(from, to, &message["body"]),
+            SimulationPhase::Start | SimulationPhase::Load => vec![CLIENT_DELAY],
         };
         let is_partitioned = self.phase == SimulationPhase::Load
             && self.plan.is_partitioned(from, to, self.elapsed());

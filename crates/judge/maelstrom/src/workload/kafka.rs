@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
 
+use super::outcome::CompletedRequest;
 use crate::random::Seed;
 
 const KEYS: [&str; 3] = ["0", "1", "2"];
@@ -22,7 +23,7 @@ pub(super) fn request(seed: Seed, number: usize, polled: &PolledOffsets) -> Json
 }
 
 /// Returns a `poll` request for the messages after the offsets in `polled`.
-pub(super) fn poll(polled: &PolledOffsets) -> Json {
+pub(crate) fn poll(polled: &PolledOffsets) -> Json {
     let next = |key| (key, polled.get(key).map_or(0, |last| last.saturating_add(1)));
     json!({"type": "poll", "offsets": BTreeMap::from(KEYS.map(next))})
 }
@@ -32,16 +33,17 @@ pub(crate) fn advance_offsets(polled: &mut PolledOffsets, reply: &Json) {
     polled.extend(messages(reply).map(|(key, offset, _)| (key.to_owned(), offset)));
 }
 
-/// Returns whether `value` maps each key to a list of offset and message pairs.
-pub(super) fn is_poll_result(value: &Json) -> bool {
-    let are_pairs = |all: &Vec<Json>| all.iter().all(|one| one[0].is_i64() && one.get(1).is_some());
-    let is_log = |log: &Json| log.is_null() || log.as_array().is_some_and(are_pairs);
-    value.as_object().is_some_and(|logs| logs.values().all(is_log))
-}
-
-/// Returns whether `value` maps each key to an offset. Go encodes an empty map as `null`.
-pub(super) fn is_offsets(value: &Json) -> bool {
-    value.is_null() || value.as_object().is_some_and(|all| all.values().all(Json::is_i64))
+/// Returns, for each key, the highest offset that a `send` has been given.
+pub(crate) fn acknowledged_offsets(requests: &[CompletedRequest]) -> PolledOffsets {
+    let mut highest = PolledOffsets::new();
+    for request in requests.iter().filter(|request| request.body["type"] == "send") {
+        let offset = request.reply().and_then(|reply| reply["offset"].as_i64());
+        if let (Some(key), Some(offset)) = (request.body["key"].as_str(), offset) {
+            let known = highest.entry(key.into()).or_insert(offset);
+            *known = offset.max(*known);
+        }
+    }
+    highest
 }
 
 /// Returns the key, offset and message of each entry in the reply to a poll.

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 /// The outcome of a request.
@@ -18,6 +19,9 @@ pub(crate) enum RequestOutcome {
 /// Maelstrom's definite error codes, which guarantee that a request had no effect.
 const DEFINITE_ERRORS: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 
+/// Maelstrom's error code `not-supported`.
+pub(crate) const NOT_SUPPORTED: u64 = 10;
+
 /// Maelstrom's error code `key-does-not-exist`.
 pub(crate) const KEY_DOES_NOT_EXIST: u64 = 20;
 
@@ -30,6 +34,7 @@ impl RequestOutcome {
         matches!(self, Self::Ok(_) | Self::Failed(KEY_DOES_NOT_EXIST | PRECONDITION_FAILED))
     }
 
+    /// As in Maelstrom, an error may have any fields, and is indefinite unless its code is known.
     pub(crate) fn from_reply(body: Json) -> Self {
         let code = body["code"].as_u64().unwrap_or_default();
         match body["type"].as_str() {
@@ -58,7 +63,8 @@ impl CompletedRequest {
 }
 
 /// The verdict on the client history of a run.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Verdict {
     /// Verdict: the nodes' replies satisfy the workload's specification.
     Holds,
@@ -70,7 +76,7 @@ pub enum Verdict {
 }
 
 /// A violation of a workload's specification, with its evidence.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct WorkloadViolation {
     /// A one-sentence description of the violation.
     pub message: String,

@@ -1,14 +1,18 @@
 //! The command-line options of `drive`, which runs Maelstrom nodes on a simulated faulty network,
 //! and of `replay`.
 
+use std::ffi::OsStr;
 use std::path::PathBuf;
 
-use clap::Args;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::error::ErrorKind;
+use clap::{Arg, Args, Command};
 use quorate_history::ConsistencyModel;
 use quorate_maelstrom::Workload;
 
 use quorate_terminal::output::{OutputArgs, OutputFormat};
+
+use crate::levels;
 
 fn workloads() -> impl TypedValueParser<Value = Workload> {
     PossibleValuesParser::new(Workload::ALL.map(|(name, _)| name)).try_map(|given| {
@@ -44,15 +48,17 @@ pub(crate) struct DriveArgs {
     /// many election timeouts.
     #[arg(long, value_name = "TIME")]
     pub(crate) time: Option<String>,
+    /// Time between the last fault and the final reads [default: 10s]
+    ///
+    /// It really passes only while a node has a timer.
+    #[arg(long, value_name = "TIME")]
+    pub(crate) recovery: Option<String>,
     /// Number of runs, each with the next seed; the first that fails is shown
     #[arg(long, value_name = "N", default_value_t = 1,
         value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) runs: u32,
     /// Isolation level to check, for workloads with transactions [default: linearizable]
-    #[arg(long, value_name = "LEVEL",
-        value_parser = one_of(
-            &ConsistencyModel::ALL, ConsistencyModel::as_str, ConsistencyModel::description,
-        ))]
+    #[arg(long, value_name = "LEVEL", value_parser = LevelParser)]
     pub(crate) consistency: Option<ConsistencyModel>,
     /// Percentage of messages between nodes that are lost
     #[arg(long, value_name = "PERCENT", default_value_t = 0,
@@ -68,7 +74,7 @@ pub(crate) struct DriveArgs {
     pub(crate) partitions: u16,
     /// Number of node crashes that preserve the node's files
     ///
-    /// Each node has a working directory of its own, which is new in each run.
+    /// Each node has its own copy of the current folder, which is new in each run.
     #[arg(long, value_name = "N", default_value_t = 0,
         value_parser = clap::value_parser!(u16).range(0..=1000))]
     pub(crate) crashes: u16,
@@ -83,9 +89,15 @@ pub(crate) struct DriveArgs {
     /// Seed of the requests, the delays and the faults
     #[arg(long, value_name = "SEED", default_value_t = 1)]
     pub(crate) seed: u64,
-    /// Time limit for shrinking a failing run
-    #[arg(long, value_name = "TIME", default_value = "6s")]
-    pub(crate) budget: String,
+    /// Time limit of the command [default: none, and 6s to shrink]
+    ///
+    /// What the runs leave of it is spent on shrinking a run that fails. With 0s, the runs have no
+    /// limit, and nothing is shrunk.
+    #[arg(long, value_name = "TIME")]
+    pub(crate) budget: Option<String>,
+    /// Memory limit of the command, without the nodes [default: 2G]
+    #[arg(long, value_name = "SIZE")]
+    pub(crate) memory: Option<String>,
     /// Existing folder for what nodes print to standard error
     #[arg(long, value_name = "FOLDER")]
     pub(crate) log: Option<PathBuf>,
@@ -117,21 +129,39 @@ pub(crate) struct ReplayArgs {
     /// The command that starts a node [default: the saved one]
     #[arg(last = true, value_name = "COMMAND")]
     pub(crate) command: Vec<String>,
+    /// Time limit of the command [default: none]
+    #[arg(long, value_name = "TIME")]
+    pub(crate) budget: Option<String>,
+    /// Memory limit of the command, without the nodes [default: 2G]
+    #[arg(long, value_name = "SIZE")]
+    pub(crate) memory: Option<String>,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
 }
 
-/// Returns a command-line parser that accepts the name of any element of `all`.
-fn one_of<T: Copy + Send + Sync + 'static>(
-    all: &'static [T],
-    name: fn(T) -> &'static str,
-    description: fn(T) -> &'static str,
-) -> impl TypedValueParser<Value = T> {
-    let possible = all.iter().map(move |one| {
-        let value = PossibleValue::new(name(*one));
-        if description(*one).is_empty() { value } else { value.help(description(*one)) }
-    });
-    PossibleValuesParser::new(possible.collect::<Vec<_>>()).try_map(move |given| {
-        all.iter().copied().find(|one| name(*one) == given).ok_or("unknown value")
-    })
+/// Parses a consistency model, and lists all of them in the help.
+#[derive(Clone)]
+struct LevelParser;
+
+impl TypedValueParser for LevelParser {
+    type Value = ConsistencyModel;
+
+    fn parse_ref(
+        &self,
+        command: &Command,
+        arg: Option<&Arg>,
+        given: &OsStr,
+    ) -> Result<ConsistencyModel, clap::Error> {
+        let name = levels::spelled(&given.to_string_lossy())
+            .map_err(|why| clap::Error::raw(ErrorKind::InvalidValue, format!("{why}\n")))?;
+        let names = PossibleValuesParser::new(ConsistencyModel::ALL.map(ConsistencyModel::as_str));
+        let parser = names.try_map(|name| ConsistencyModel::named(&name).ok_or("unknown level"));
+        parser.parse_ref(command, arg, name.as_ref())
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        let value =
+            |model: ConsistencyModel| PossibleValue::new(model.as_str()).help(model.description());
+        Some(Box::new(ConsistencyModel::ALL.into_iter().map(value)))
+    }
 }

@@ -6,6 +6,7 @@ use quorate_history::abbreviate;
 use quorate_maelstrom::{
     MessageFault, MessageFaults, OutageKind, RequestAndFaultPlan, RunOutcome, Workload,
 };
+use quorate_terminal::command_error::exit;
 use quorate_terminal::executables;
 use serde_json::{Value as Json, json};
 
@@ -41,15 +42,24 @@ pub(crate) enum Reproducibility {
 }
 
 /// The data that `drive` reports: the outcome of a run, and how to reproduce it.
-pub(crate) struct MaelstromRunReport<'a> {
-    pub(crate) command: &'a [String],
-    pub(crate) outcome: &'a RunOutcome,
+pub(crate) struct MaelstromRunReport {
+    pub(crate) command: Vec<String>,
+    pub(crate) outcome: RunOutcome,
     /// The number of runs made, each with a different seed. `outcome` belongs to the last.
     pub(crate) runs: u32,
     pub(crate) reproducibility: Reproducibility,
     pub(crate) unshrunk: Option<RunSizeBeforeShrinking>,
     /// The command line that reproduces the run, or empty if there is none.
     pub(crate) reproduce: String,
+    /// The version of the file, if the run was only read from one.
+    pub(crate) saved_version: Option<u32>,
+    /// How a replay relates to the saved run, unless it simply repeats it.
+    pub(crate) remark: Option<String>,
+}
+
+/// Returns a command as a shell would take it.
+pub(super) fn command_line(command: &[String]) -> String {
+    command.iter().map(|argument| quoted(argument)).collect::<Vec<_>>().join(" ")
 }
 
 pub(super) fn workload_name(workload: Workload) -> &'static str {
@@ -75,14 +85,17 @@ pub(crate) fn reproduce(args: &DriveArgs, seed: u64) -> String {
     add("wipes", args.wipes.into(), 0);
     add("pauses", args.pauses.into(), 0);
     add("seed", seed, 1);
-    if let Some(time) = &args.time {
-        let _ = write!(line, " --time {}", quoted(time));
+    for (option, value) in
+        [("time", &args.time), ("recovery", &args.recovery), ("memory", &args.memory)]
+    {
+        if let Some(value) = value {
+            let _ = write!(line, " --{option} {}", quoted(value));
+        }
     }
     if let Some(model) = args.consistency {
         let _ = write!(line, " --consistency {}", model.as_str());
     }
-    let command: Vec<String> = args.command.iter().map(|argument| quoted(argument)).collect();
-    format!("{line} -- {}", command.join(" "))
+    format!("{line} -- {}", command_line(&args.command))
 }
 
 /// Describes the partitions, node outages and message faults of a run, one per line.
@@ -115,7 +128,42 @@ fn faults(plan: &RequestAndFaultPlan) -> Vec<String> {
     all
 }
 
-impl MaelstromRunReport<'_> {
+impl MaelstromRunReport {
+    /// Returns the report of a single run.
+    pub(super) fn new(command: Vec<String>, outcome: RunOutcome) -> Self {
+        let (unshrunk, reproduce, saved_version, remark) = Default::default();
+        let reproducibility = Reproducibility::NotTried;
+        Self {
+            command,
+            outcome,
+            runs: 1,
+            reproducibility,
+            unshrunk,
+            reproduce,
+            saved_version,
+            remark,
+        }
+    }
+
+    /// Returns false if only the plan of the run is known, as for a file of version 1.
+    pub(super) fn has_record(&self) -> bool {
+        self.saved_version != Some(1)
+    }
+
+    pub(super) fn exit_code(&self) -> u8 {
+        match self.verdict() {
+            Verdict::Violated => exit::SAFETY,
+            Verdict::Inconclusive => exit::INCONCLUSIVE,
+            _ => exit::AS_EXPECTED,
+        }
+    }
+
+    /// Returns the notes that could change what the verdict means. Even `-q` prints them.
+    fn warnings(&self) -> impl Iterator<Item = String> {
+        let saved = self.saved_version.map(|_| "this is the run as it was saved".into());
+        saved.into_iter().chain(self.remark.clone()).chain(self.outcome.left_out_note())
+    }
+
     pub(super) fn verdict(&self) -> Verdict {
         match self.outcome.verdict {
             quorate_maelstrom::Verdict::Holds if self.runs > 1 => Verdict::NoViolation,
@@ -129,7 +177,14 @@ impl MaelstromRunReport<'_> {
         let mut notes = Vec::new();
         if let quorate_maelstrom::Verdict::Inconclusive(why) = &self.outcome.verdict {
             notes.push(why.clone());
+            if self.outcome.is_stopped && self.runs > 1 {
+                notes.push(format!(
+                    "before it, {} had no violation",
+                    plural((self.runs - 1).into(), "run")
+                ));
+            }
         }
+        notes.extend(self.warnings());
         let holds = self.outcome.verdict == quorate_maelstrom::Verdict::Holds;
         if holds && self.outcome.plan.workload == Workload::Kafka {
             notes.push("not checked: how recent committed offsets are".into());
@@ -167,18 +222,23 @@ impl MaelstromRunReport<'_> {
     }
 
     pub(crate) fn text(&self, quiet: bool, colour: bool) -> String {
-        let RunOutcome { plan, answered, .. } = self.outcome;
+        let RunOutcome { plan, answered, .. } = &self.outcome;
         let verdict = self.verdict();
         let label = coloured(verdict.word(), verdict, colour);
+        let answered =
+            if self.has_record() { format!("{answered} answered, ") } else { String::new() };
         let mut out = format!(
-            "{label}: {} ({}: {}, {}, {answered} answered, {})\n",
+            "{label}: {} ({}: {}, {}, {answered}{})\n",
             workload_name(plan.workload),
-            self.command.join(" "),
+            command_line(&self.command),
             plural(plan.nodes as u128, "node"),
             plural(plan.requests.len() as u128, "request"),
             plural(plan.faults() as u128, "fault"),
         );
         if quiet {
+            for warning in self.warnings() {
+                let _ = writeln!(out, "{}", hanging("  note:   ", &warning));
+            }
             return out;
         }
         if let Some(violation) = self.outcome.violation() {
@@ -205,7 +265,7 @@ impl MaelstromRunReport<'_> {
     }
 
     pub(crate) fn json(&self) -> Json {
-        let RunOutcome { plan, answered, messages, .. } = self.outcome;
+        let RunOutcome { plan, answered, messages, .. } = &self.outcome;
         let verdict = self.verdict().word();
         let witness = self.outcome.violation().map(|violation| {
             let requests = plan.requests.len();

@@ -12,8 +12,8 @@ use super::report::{MaelstromRunReport, workload_name};
 use quorate_terminal::text::TICKS_PER_MS;
 
 /// Converts a run of Maelstrom nodes to a Quorate trace, from which space-time diagrams are drawn.
-pub(super) fn trace(report: &MaelstromRunReport<'_>) -> Trace {
-    let (outcome, name) = (report.outcome, workload_name(report.outcome.plan.workload));
+pub(super) fn trace(report: &MaelstromRunReport) -> Trace {
+    let (outcome, name) = (&report.outcome, workload_name(report.outcome.plan.workload));
     let over_at = outcome.events.last().map_or(0, |entry| entry.at);
     let time = TimingAssumptions {
         ticks_per_ms: TICKS_PER_MS,
@@ -113,8 +113,8 @@ fn events(outcome: &RunOutcome) -> Vec<Event> {
     all.map(event).collect()
 }
 
-fn footer(report: &MaelstromRunReport<'_>, name: &str) -> Footer {
-    let (outcome, verdict) = (report.outcome, report.verdict());
+fn footer(report: &MaelstromRunReport, name: &str) -> Footer {
+    let (outcome, verdict) = (&report.outcome, report.verdict());
     // Diagrams name the processes p0, p1 and so on, instead of n0, n1.
     let explanation = outcome.violation().map(ToString::to_string).unwrap_or_default();
     let renamed = (0..outcome.plan.nodes).fold(explanation, |explanation, at| {

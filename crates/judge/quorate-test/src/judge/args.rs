@@ -2,9 +2,9 @@
 //! model.
 
 use std::path::PathBuf;
-use std::time::Instant;
 
 use clap::Args;
+use quorate_files::excerpt;
 use quorate_history::{
     ConsistencyModel, FieldMap, HistoryFormat, HistoryQuery, InitialValue, Limits, ObjectType,
     Value,
@@ -13,8 +13,9 @@ use quorate_terminal::command_error::CommandError;
 use quorate_terminal::executables;
 use quorate_terminal::output::OutputFormat;
 use quorate_terminal::text::{hint, quoted};
-use quorate_terminal::units::{read_bytes, read_time};
 use serde::Deserialize;
+
+use crate::{budget, levels};
 
 /// The command-line options of `judge`, which checks recorded histories against a consistency
 /// model.
@@ -58,7 +59,7 @@ pub struct JudgeOptions {
     /// Single operations are linearizable or sequential. Transactions are strict-serializable,
     /// serializable, snapshot-isolation, prefix, causal, read-atomic, read-committed or
     /// read-uncommitted; docs/reference/consistency-models.md has the levels with sessions. The
-    /// names of SQL work too.
+    /// names of SQL work too, but for repeatable read, which has two meanings.
     #[arg(long, value_name = "LEVEL")]
     pub(crate) consistency: Option<String>,
     /// Type of the object [default: the one that has these operations]
@@ -82,10 +83,10 @@ pub struct JudgeOptions {
     /// tokens]
     #[arg(long, value_name = "FORMAT")]
     format_in: Option<String>,
-    /// Time limit for each history [default: 60s]
+    /// Time limit of the command [default: 60s]
     #[arg(long, value_name = "TIME")]
     budget: Option<String>,
-    /// Memory limit for each history [default: 2G]
+    /// Memory limit of the command [default: 2G]
     #[arg(long, value_name = "SIZE")]
     memory: Option<String>,
     /// Print a linearization or other legal order, if there is one
@@ -130,43 +131,34 @@ fn named<T: Copy>(
 }
 
 impl JudgeOptions {
-    /// Returns the level in our spelling. SQL has capitals and blanks.
-    fn level(&self) -> Option<String> {
-        Some(self.consistency.as_ref()?.to_lowercase().replace([' ', '_'], "-"))
+    /// Returns the limits of the whole command. Its time counts from now.
+    pub(crate) fn limits(&self) -> Result<Limits, CommandError> {
+        budget::starting_now(self.budget.as_deref().or(Some("60s")), self.memory.as_deref())
     }
 
-    /// Says what the level means, if databases differ in that.
-    pub(crate) fn note(&self) -> Option<String> {
-        let text = "repeatable read is checked as snapshot isolation, which is what PostgreSQL \
-            means by it. MySQL lets writes ignore the snapshot: ask for read-committed. SQL Server \
-            locks the rows that it reads: if all exist beforehand, ask for serializable";
-        (self.level()? == "repeatable-read").then(|| text.into())
-    }
-
-    /// Returns the query for one history. Its time counts from now.
-    pub(crate) fn query(&self) -> Result<HistoryQuery, CommandError> {
-        let (mut map, level) = (FieldMap::default(), self.level());
+    /// Returns the query for one history.
+    pub(crate) fn query(&self, limits: Limits) -> Result<HistoryQuery, CommandError> {
+        let mut map = FieldMap::default();
         let numbers =
             (0..).zip(&self.operations).map(|(number, name)| format!("f:{number}={name}"));
         for rule in self.map.iter().cloned().chain(numbers) {
             map.add(&rule).map_err(|why| CommandError::usage(format!("--map {rule}: {why}")))?;
         }
-        let level = level.as_deref().map(|it| {
-            if matches!(it, "repeatable-read" | "snapshot") { "snapshot-isolation" } else { it }
-        });
+        let level = self
+            .consistency
+            .as_deref()
+            .map(levels::spelled)
+            .transpose()
+            .map_err(CommandError::usage)?;
         let initial = match self.initial.as_deref() {
             None => InitialValue::Default,
             Some("unknown") => InitialValue::Unknown,
             Some(text) => InitialValue::Value(Value::from_option(text).map_err(|why| {
-                CommandError::usage(format!("--initial {text}: {why}; write it as in the history"))
+                CommandError::usage(format!(
+                    "--initial {}: {why}; write it as in the history",
+                    excerpt(text)
+                ))
             })?),
-        };
-        let limits = Limits {
-            deadline: Instant::now()
-                .checked_add(read_time(self.budget.as_deref().unwrap_or("60s"))?),
-            bytes: usize::try_from(read_bytes(self.memory.as_deref().unwrap_or("2G"))?)
-                .unwrap_or(usize::MAX),
-            ..Limits::NONE
         };
         Ok(HistoryQuery {
             format: named(
@@ -178,7 +170,7 @@ impl JudgeOptions {
             object: named("model", self.model.as_deref(), &ObjectType::ALL, ObjectType::name)?,
             consistency: named(
                 "consistency",
-                level,
+                level.as_deref(),
                 &ConsistencyModel::ALL,
                 ConsistencyModel::as_str,
             )?,

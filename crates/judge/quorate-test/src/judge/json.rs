@@ -2,7 +2,8 @@
 
 use quorate_history::transactions::{DependencyEdge, IsolationLevel, Transaction};
 use quorate_history::{
-    Answer, Content, Operation, Outcome, Proof, Violation, WeakerLevels, WitnessMinimality,
+    Answer, Content, Operation, Outcome, Proof, StopReason, Violation, WeakerLevels,
+    WitnessMinimality, WitnessOrder,
 };
 use serde_json::{Value as Json, json};
 
@@ -33,30 +34,53 @@ impl CheckedHistory {
             json["next"] = next.map(IsolationLevel::as_str).into();
             json["undecided"] = undecided.iter().map(|it| it.as_str()).collect();
         }
-        match (outcome, &self.recording.content) {
-            (Outcome::Violated(violation), _) => json["witness"] = self.violation_json(violation),
-            _ if !self.show_order => {}
-            (Outcome::Holds(Proof::Orders(orders)), Content::Operations(history)) => {
-                json["explained"] = orders
-                    .iter()
-                    .map(|it| {
-                        let order: Json = it
-                            .operations
-                            .iter()
-                            .map(|at| operation_json(&history.operations[*at]))
-                            .collect();
-                        json!({"key": it.key.as_ref().map(ToString::to_string), "order": order})
-                    })
-                    .collect();
-            }
-            (Outcome::Holds(Proof::Commits(commits)), Content::Transactions(all)) => {
-                let order: Json =
-                    commits.order.iter().map(|at| transaction_json(&all.get(*at))).collect();
-                json["explained"] = json!([{"key": null, "order": order}]);
-            }
+        match outcome {
+            Outcome::Violated(violation) => json["witness"] = self.violation_json(violation),
+            Outcome::Holds(proof) if self.show_order => match self.orders_json(proof) {
+                Ok(Json::Null) => {}
+                Ok(orders) => json["explained"] = orders,
+                Err(why) => {
+                    let note = format!("the order is left out: give more with {}", why.option());
+                    json["notes"] = notes.iter().cloned().chain([note]).collect();
+                }
+            },
             _ => {}
         }
         json
+    }
+
+    /// Returns the orders that explain the history, which take far more memory than it does.
+    fn orders_json(&self, proof: &Proof) -> Result<Json, StopReason> {
+        // Printing takes about as much time and memory again, so half of each is kept for it.
+        let limits = self.limits.halved();
+        let order_json = |key: Option<String>, entries: &mut dyn Iterator<Item = Json>| {
+            let mut order = Vec::new();
+            for (step, entry) in entries.enumerate() {
+                limits.reached_at(step).map_or(Ok(()), Err)?;
+                order.push(entry);
+            }
+            let mut json = json!({"key": key});
+            json["order"] = Json::Array(order);
+            Ok(json)
+        };
+
+        match (proof, &self.recording.content) {
+            (Proof::Orders(orders), Content::Operations(history)) => {
+                let mut all = Vec::new();
+                for WitnessOrder { key, operations } in orders {
+                    limits.reached().map_or(Ok(()), Err)?;
+                    let mut entries =
+                        operations.iter().map(|at| operation_json(&history.operations[*at]));
+                    all.push(order_json(key.as_ref().map(ToString::to_string), &mut entries)?);
+                }
+                Ok(Json::Array(all))
+            }
+            (Proof::Commits(commits), Content::Transactions(all)) => {
+                let mut entries = commits.order.iter().map(|at| transaction_json(&all.get(*at)));
+                Ok(Json::Array(vec![order_json(None, &mut entries)?]))
+            }
+            _ => Ok(Json::Null),
+        }
     }
 
     fn violation_json(&self, violation: &Violation) -> Json {

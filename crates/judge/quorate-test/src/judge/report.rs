@@ -5,16 +5,18 @@ use std::fmt::Write;
 use std::path::Path;
 
 use quorate_diagram::{CycleTransaction as DrawnTransaction, DependencyArrow, cycle_svg};
+use quorate_files::excerpt;
 use quorate_history::transactions::{Anomaly, DependencyEdge, Transaction, TransactionOutcome};
 use quorate_history::{
-    Answer, Content, Operation, OperationCounts, Outcome, Proof, Recording, Value, Violation,
-    ViolationWitness, WeakerLevels, WitnessOrder, abbreviate, draw_timeline,
+    Answer, Content, Limits, Operation, OperationCounts, Outcome, Proof, Recording, Value,
+    Violation, ViolationWitness, WeakerLevels, WitnessOrder, abbreviate, draw_timeline,
 };
-use quorate_terminal::command_error::exit;
+use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::output::{Verdict, coloured};
 use quorate_terminal::text::{grouped, plural};
 use serde_json::{Value as Json, json};
 
+use super::history_files::NotJudged;
 use super::witness_svg::witness_svg;
 
 /// One history with its answer.
@@ -26,17 +28,23 @@ pub(crate) struct CheckedHistory {
     /// Whether the order that explains the history is wanted.
     pub(super) show_order: bool,
     pub(super) seconds: f64,
+    /// The limits of the command, which also hold while a long order is formatted.
+    pub(super) limits: Limits,
 }
 
 /// The answers about all histories of one command.
+#[derive(Default)]
 pub(crate) struct HistoryReport {
     pub(crate) files: Vec<CheckedHistory>,
+    /// The files that a limit has left without an answer, each with a sentence that says so.
+    pub(crate) stopped: Vec<(String, String)>,
     pub(crate) reproduce: Option<String>,
 }
 
 /// Returns the items after a label, or nothing if there are none.
 pub(super) fn list(label: &str, items: impl IntoIterator<Item = impl ToString>) -> String {
-    let items: Vec<String> = items.into_iter().map(|it| it.to_string()).collect();
+    let items: Vec<String> =
+        items.into_iter().map(|item| excerpt(&item.to_string()).into_owned()).collect();
     if items.is_empty() { String::new() } else { format!("{label}{}", items.join(", ")) }
 }
 
@@ -243,13 +251,36 @@ fn describe_operation(one: &Operation) -> String {
     let open = if one.returned.is_none() { ", indeterminate" } else { "" };
     let call = one.call.to_string();
     let call = abbreviate(&call, MAX_OPERATION_CHARS);
-    format!("line {}: process {}, {call}{open}", one.line, one.process)
+    format!("line {}: process {}, {call}{open}", one.line, excerpt(&one.process.to_string()))
 }
 
 impl HistoryReport {
+    /// Adds the answer about a file. A file that a limit has stopped does not hide the others.
+    pub(crate) fn add(
+        &mut self,
+        file: &str,
+        checked: Result<CheckedHistory, NotJudged>,
+    ) -> Result<(), CommandError> {
+        match checked {
+            Ok(checked) => self.files.push(checked),
+            Err(why) => self.stopped.push((file.into(), why.sentence(file)?)),
+        }
+        Ok(())
+    }
+
+    pub(crate) fn stopped_lines(&self) -> Vec<String> {
+        self.stopped.iter().map(|(_, sentence)| format!("inconclusive: {sentence}")).collect()
+    }
+
+    /// Returns the number of files that have this verdict.
+    fn count(&self, verdict: Verdict) -> usize {
+        let stopped = if verdict == Verdict::Inconclusive { self.stopped.len() } else { 0 };
+        stopped + self.files.iter().filter(|checked| checked.verdict() == verdict).count()
+    }
+
     /// Returns the worst verdict over all files.
     fn verdict(&self) -> Verdict {
-        let has = |verdict| self.files.iter().any(|one| one.verdict() == verdict);
+        let has = |verdict| self.count(verdict) > 0;
         let worst = [Verdict::Violated, Verdict::Inconclusive].into_iter().find(|one| has(*one));
         worst.unwrap_or(Verdict::Holds)
     }
@@ -269,12 +300,12 @@ impl HistoryReport {
 
     pub(crate) fn text(&self, quiet: bool, colour: bool) -> String {
         let mut out: String = self.files.iter().map(|one| one.text(quiet, colour)).collect();
-        if self.files.len() > 1 && !quiet {
-            let count = |verdict| self.files.iter().filter(|one| one.verdict() == verdict).count();
+        out.extend(self.stopped_lines().into_iter().map(|line| line + "\n"));
+        let files = self.files.len() + self.stopped.len();
+        if files > 1 && !quiet {
             let of = [Verdict::Holds, Verdict::Violated, Verdict::Inconclusive];
-            let of = of.map(|verdict| format!("{} {}", count(verdict), verdict.word()));
-            let _ =
-                writeln!(out, "{}: {}", plural(self.files.len() as u128, "file"), of.join(", "));
+            let of = of.map(|verdict| format!("{} {}", self.count(verdict), verdict.word()));
+            let _ = writeln!(out, "{}: {}", plural(files as u128, "file"), of.join(", "));
         }
         if let Some(command) =
             self.reproduce.as_ref().filter(|_| !quiet && self.verdict() != Verdict::Holds)
@@ -296,7 +327,12 @@ impl HistoryReport {
         let name = level.replace(' ', "-");
         let states: u64 = self.files.iter().map(|one| one.answer.configurations).sum();
         let seconds: f64 = self.files.iter().map(|one| one.seconds).sum();
-        json!({
+        let stopped = self.stopped.iter().map(|(file, because)| {
+            json!({"file": file, "verdict": Verdict::Inconclusive.word(), "because": because, "notes": [], "witness": null})
+        });
+        let histories: Vec<Json> =
+            self.files.iter().map(CheckedHistory::json).chain(stopped).collect();
+        let mut report = json!({
             "schema": "quorate/verdict",
             "version": 1,
             "command": "judge",
@@ -306,8 +342,10 @@ impl HistoryReport {
                 "runs": self.files.len(), "states": states, "transitions": 0, "depth": 0,
                 "seconds": seconds,
             },
-            "histories": self.files.iter().map(CheckedHistory::json).collect::<Vec<Json>>(),
             "reproduce": self.reproduce,
-        })
+        });
+        // The macro would copy them.
+        report["histories"] = Json::Array(histories);
+        report
     }
 }

@@ -2,7 +2,7 @@
 //! every commit order of its transactions.
 
 use super::exhaustive::{CommitOrderSearchOutcome, try_every_order};
-use crate::search::Limits;
+use crate::limits::Limits;
 use crate::transactions::{
     Anomaly, DependencyKind, InternedMicroOp, Isolation, NONE, Precedence, TransactionOutcome,
     Transactions,

@@ -8,7 +8,7 @@
 use rustc_hash::FxHashSet;
 
 use super::commit_order::verify_certificate;
-use crate::search::Limits;
+use crate::limits::Limits;
 use crate::transactions::{
     InternedMicroOp, Isolation, IsolationCertificate, IsolationLevel, NONE, Precedence,
     TransactionOutcome, Transactions, VisibleCommits,
@@ -118,7 +118,7 @@ impl BruteForceCommitOrderSearch<'_> {
 
     fn count(&mut self) -> ContinueOrStopSearch {
         self.tried += 1;
-        let is_late = self.tried.is_multiple_of(1024) && self.limits.is_past_deadline();
+        let is_late = self.tried.is_multiple_of(1024) && self.limits.reached().is_some();
         if is_late || self.tried > self.limits.configurations {
             Err(CommitOrderSearchOutcome::Stopped)
         } else {
