@@ -231,6 +231,9 @@ impl Certificate {
             query.limits,
         ) {
             transactions::Verdict::Violated(anomaly) if anomaly.is_verified => Ok(()),
+            transactions::Verdict::Stopped(why) => {
+                Err(format!("its check was stopped by {}", why.option()))
+            }
             _ => Err("its transactions are no violation".into()),
         }
     }

@@ -33,6 +33,7 @@ impl ViolationWitness {
                 .unwrap_or_else(no_order);
         }
         shown
+            .take(MAX_EXPLAINED_OPERATIONS)
             .chain(first_failure)
             .find_map(|one| {
                 explainer.explain_unwritten_value(one).or_else(|| explainer.explain_duplicate(one))
@@ -50,7 +51,9 @@ impl ViolationWitness {
     pub fn with_writes(&self, history: &History) -> Vec<usize> {
         let (mut shown, mut next) = (self.operations.clone(), 0);
         // A compare-and-set that is added has read a value too.
-        while next < shown.len() && shown.len() < self.operations.len() + MAX_ADDED_WRITES {
+        while next < shown.len().min(MAX_EXPLAINED_OPERATIONS)
+            && shown.len() < self.operations.len() + MAX_ADDED_WRITES
+        {
             let writes = missing_writes(history, &history.operations[shown[next]], &shown);
             shown.extend(writes);
             next += 1;
@@ -78,6 +81,9 @@ impl ViolationWitness {
         }
     }
 }
+
+/// The most operations of a witness that are looked into. Each can take a pass through the history.
+const MAX_EXPLAINED_OPERATIONS: usize = 32;
 
 /// A witness gets about this many writes at most. A read of more elements gets none.
 const MAX_ADDED_WRITES: usize = 16;
@@ -216,81 +222,113 @@ impl ViolationExplainer<'_> {
 
     /// Explains an element that is missing from a set or a queue, or dequeued out of order.
     fn explain_misplaced_element(&self) -> Option<String> {
-        let (all, object) = (&self.history.operations, self.history.object);
+        if !matches!(self.history.object, ObjectType::Set | ObjectType::Queue | ObjectType::Bag) {
+            return None;
+        }
+        let all = &self.history.operations;
         let shown = || self.witness.operations.iter().filter_map(|at| all.get(*at));
-        let is = |one: &Operation, name: &str| self.same_key(&one) && one.call.name == name;
-        let before = |one: &Operation, other: &Operation| {
-            one.returned.is_some_and(|position| position < other.invoked)
-        };
-        // Whether no operation can have removed the element of `put` before `until` completed.
-        let stays = |put: &Operation, until: &Operation| {
-            let takes = |one: &Operation| {
-                is(one, "remove") && one.call.input == put.call.input
-                    || is(one, "dequeue") && one.may_have_returned(&put.call.input)
+
+        // The first invocation that may have removed each element. `None` stands for any element.
+        let mut first_removals: BTreeMap<Option<&Value>, u32> = BTreeMap::new();
+        let mut first_enqueues: BTreeMap<&Value, u32> = BTreeMap::new();
+        for Operation { call, invoked, .. } in all.iter().filter(|other| self.same_key(other)) {
+            match &*call.name {
+                "remove" => first_removals.entry(Some(&call.input)).or_insert(*invoked),
+                "dequeue" => first_removals.entry(call.output.as_ref()).or_insert(*invoked),
+                "enqueue" => first_enqueues.entry(&call.input).or_insert(*invoked),
+                _ => continue,
             };
-            !all.iter().any(|one| takes(one) && !before(until, one))
-        };
-        let explain = |put: &Operation, one: &Operation| {
-            let (value, line) = (short(&put.call.input), put.line);
-            let found = one.call.output.as_ref()?;
-            let is_other = |other: &Operation| is(other, "enqueue") && other.call.input == *found;
-            let what = match (object, found) {
-                (ObjectType::Set, Value::List(all) | Value::Set(all)) if is(one, "read") => (!all
-                    .contains(&put.call.input))
-                .then(|| format!("{value} is missing, though it was added in line {line}")),
-                (ObjectType::Queue | ObjectType::Bag, Value::Nil) if is(one, "dequeue") => {
-                    Some(format!("empty result, but {value} of line {line} was still queued"))
+        }
+
+        let explain = |reader: &Operation, candidates: &mut dyn Iterator<Item = &Operation>| {
+            let (found, until) = (reader.call.output.as_ref()?, reader.returned?);
+            let stays = |element| first_removals.get(&element).is_none_or(|first| until < *first);
+            let mut puts = candidates.filter(|put| {
+                self.same_key(put)
+                    && matches!(&*put.call.name, "add" | "enqueue")
+                    && put.returned.is_some_and(|returned| returned < reader.invoked)
+                    && stays(Some(&put.call.input))
+                    && stays(None)
+            });
+            let what = match (self.history.object, &*reader.call.name, found) {
+                (ObjectType::Set, "read", Value::List(elements) | Value::Set(elements)) => {
+                    let elements = BTreeSet::from_iter(elements);
+                    let put = puts.find(|put| !elements.contains(&put.call.input))?;
+                    format!(
+                        "{} is missing, though it was added in line {}",
+                        short(&put.call.input),
+                        put.line
+                    )
                 }
-                (ObjectType::Queue, _) if is(one, "dequeue") => {
-                    let mut others = all.iter().filter(|other| is_other(other));
-                    others.all(|other| before(put, other)).then(|| {
-                        format!(
-                            "{value} of line {line} was enqueued earlier and not dequeued first"
-                        )
-                    })
+                (_, "dequeue", Value::Nil) => {
+                    let put = puts.next()?;
+                    format!(
+                        "empty result, but {} of line {} was still queued",
+                        short(&put.call.input),
+                        put.line
+                    )
                 }
-                _ => None,
+                (ObjectType::Queue, "dequeue", _) => {
+                    let first = first_enqueues.get(found).copied().unwrap_or(u32::MAX);
+                    let put = puts.find(|put| put.returned < Some(first))?;
+                    format!(
+                        "{} of line {} was enqueued earlier and not dequeued first",
+                        short(&put.call.input),
+                        put.line
+                    )
+                }
+                _ => return None,
             };
-            let what = what.filter(|_| before(put, one) && stays(put, one))?;
-            Some(format!("line {} (process {}): {what}", one.line, short(&one.process)))
+            Some(format!("line {} (process {}): {what}", reader.line, short(&reader.process)))
         };
-        let is_put = |put: &&Operation| is(put, "add") || is(put, "enqueue");
+
+        // A witness that could not be shrunk may lack the element.
         let inside =
-            shown().filter(is_put).find_map(|put| shown().find_map(|one| explain(put, one)));
-        inside.or_else(|| {
-            // A witness that could not be shrunk may lack the element.
-            let failure = all.get(self.witness.first_failure?)?;
-            all.iter().filter(is_put).find_map(|put| explain(put, failure))
-        })
+            shown().take(MAX_EXPLAINED_OPERATIONS).find_map(|reader| explain(reader, &mut shown()));
+        inside.or_else(|| explain(all.get(self.witness.first_failure?)?, &mut all.iter()))
     }
 
-    /// Explains a read of a value that was written only once, and replaced before the read began.
+    /// Explains a read of a value that was written only once, or of the initial value, which had
+    /// been replaced before the read began.
     fn explain_stale_read(&self, read: &Operation) -> Option<String> {
         let (all, value) = (&self.history.operations, read.call.output.as_ref()?);
-        let has_appends = || all.iter().any(|other| other.call.name == "append");
-        if !read.call.is_read()
-            || observed_values(self.history.object, read).is_empty()
-            || has_appends()
+        let has_only_writes =
+            || all.iter().all(|other| other.call.is_read() || other.call.written().is_some());
+        let is_register =
+            matches!(self.history.object, ObjectType::Register | ObjectType::Cas | ObjectType::Kv);
+        if !is_register || !read.call.is_read() || !has_only_writes() {
+            return None;
+        }
+
+        // The other operations of a minimal violation have a legal order. If they and the write all
+        // end before the read begins, then each such order ends with another value.
+        let precedes = |early: &Operation, late: &Operation| {
+            early.returned.is_some_and(|returned| returned < late.invoked)
+        };
+        let shown = self.witness.operations.iter().map(|at| &all[*at]);
+        let mut others = shown.filter(|other| other.invoked != read.invoked);
+        if self.witness.minimality != WitnessMinimality::Minimal
+            || !others.clone().all(|other| precedes(other, read))
         {
             return None;
         }
         let mut writes =
             all.iter().filter(|other| self.same_key(other) && other.call.written() == Some(value));
-        let (Some(write), None) = (writes.next(), writes.next()) else { return None };
-
-        let precedes = |early: &Operation, late: &Operation| {
-            early.returned.is_some_and(|returned| returned < late.invoked)
+        let (old, newer) = match (writes.next(), writes.next()) {
+            (None, _) if *value == Value::Nil => {
+                ("the initial value".into(), others.find(|other| other.call.written().is_some()))
+            }
+            (Some(write), None) if precedes(write, read) && *value != Value::Nil => (
+                format!("the {} of line {}", short(value), write.line),
+                others.find(|other| other.call.written().is_some() && precedes(write, other)),
+            ),
+            _ => return None,
         };
-        let mut shown = self.witness.operations.iter().map(|at| &all[*at]);
-        let newer = shown.find(|other| {
-            other.call.written().is_some() && precedes(write, other) && precedes(other, read)
-        })?;
+
+        let by = newer.map(|newer| format!(" by line {}", newer.line)).unwrap_or_default();
         Some(format!(
-            "{}: the read is stale, since line {} had overwritten the {} of line {}",
-            describe_operation(read),
-            newer.line,
-            short(value),
-            write.line
+            "{}: the read is stale, since {old} had been overwritten{by}",
+            describe_operation(read)
         ))
     }
 

@@ -10,7 +10,7 @@ use quorate_history::Limits;
 use tempfile::TempDir;
 
 use crate::interruption::Interruption;
-use crate::working_folder::{DISK_PREFIX, Entry, WorkingFolder};
+use crate::working_folder::{DISK_PREFIX, Entry, WorkingFolder, leaves_folder, split_option};
 
 /// The bytes that are copied between two looks at the limits.
 const CHUNK_BYTES: u64 = 8 << 20;
@@ -60,19 +60,16 @@ impl NodeDisk {
     /// Returns `command` as a node on this disk gets it, so that its paths lead to the same files.
     pub(crate) fn command(&self, folder: &WorkingFolder, command: &[String]) -> Vec<OsString> {
         let translate = |(at, argument): (usize, &String)| {
-            let (option, value) = match argument.find('=').filter(|_| argument.starts_with('-')) {
-                Some(end) => argument.split_at(end + 1),
-                None => ("", argument.as_str()),
-            };
+            let (option, value) = split_option(argument);
             let (path, is_program) = (Path::new(value), at == 0 && value.contains('/'));
-
-            // A program in a folder that was left out may need the rest of it, as Python in a
-            // virtual environment does. So it runs where it is.
             let original = folder.root.join(path);
-            let translated = match original.strip_prefix(&folder.root) {
-                _ if value.starts_with("../") => original,
-                Ok(name) if is_program && folder.is_left_out(name) => original,
-                Ok(name) if path.is_absolute() && !folder.is_left_out(name) => self.path.join(name),
+            let translated = match folder.name_of(path) {
+                // A program in a folder that was left out may need the rest of it, as Python in a
+                // virtual environment does. So it runs where it is.
+                Some(name) if is_program && folder.is_left_out(&name) => original,
+                _ if !leaves_folder(path) => path.into(),
+                Some(name) if !folder.is_left_out(&name) => self.path.join(name),
+                _ if original.exists() => original,
                 _ => path.into(),
             };
             OsString::from_iter([option.as_ref(), translated.as_os_str()])

@@ -20,7 +20,7 @@ use crate::request_and_fault_plan::{
     MessageDelayAndFaultModel, MessageFaults, OutageKind, PlannedRequest, RequestAndFaultPlan,
 };
 use crate::services::BuiltInServices;
-use crate::working_folder::{WorkingFolder, left_out_note, named_paths};
+use crate::working_folder::{WorkingFolder, named_paths};
 use crate::workload::outcome::{CompletedRequest, RequestOutcome};
 use crate::workload::{PolledOffsets, Verdict, WorkloadViolation, check_run};
 
@@ -82,17 +82,11 @@ pub struct RunOutcome {
     pub used_timers: bool,
     /// True if a limit of time or memory has made the run inconclusive.
     pub is_stopped: bool,
-    /// The files and folders of the current folder that were too large to be copied for the nodes.
-    pub left_out: Vec<PathBuf>,
+    /// Sentences about the files that the nodes did not get, or had to share.
+    pub file_notes: Vec<String>,
 }
 
 impl RunOutcome {
-    /// Returns a sentence about the files that the nodes did not get, if there are any.
-    #[must_use]
-    pub fn left_out_note(&self) -> Option<String> {
-        left_out_note(&self.left_out)
-    }
-
     /// Returns the violation of the workload's guarantees that the run showed, if any.
     #[must_use]
     pub fn violation(&self) -> Option<&WorkloadViolation> {
@@ -211,7 +205,7 @@ pub fn run_within(
     let mut run = MaelstromSimulation::new(program, plan, limits);
     let ended = run.simulate();
     run.nodes.clear();
-    let left_out = run.folder.map(|folder| folder.left_out).unwrap_or_default();
+    let file_notes = run.folder.map(|folder| folder.notes(&program.command)).unwrap_or_default();
 
     let is_answered =
         |request: &&CompletedRequest| !request.is_final && request.outcome.is_served();
@@ -234,8 +228,8 @@ pub fn run_within(
             }
         )),
         Err(Interruption::Node(message)) => {
-            let note = left_out_note(&left_out).map(|note| format!("\nnote: {note}"));
-            return Err(RunError::Node(message + &note.unwrap_or_default()));
+            let notes = file_notes.iter().map(|note| format!("\nnote: {note}"));
+            return Err(RunError::Node(message + &String::from_iter(notes)));
         }
     };
 
@@ -253,7 +247,7 @@ pub fn run_within(
         answered,
         used_timers: run.used_timers,
         is_stopped,
-        left_out,
+        file_notes,
     })
 }
 

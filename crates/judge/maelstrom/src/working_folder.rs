@@ -80,9 +80,8 @@ impl WorkingFolder {
         let mut folder = Self { root, entries, left_out, named, limits };
 
         // A compiled program needs no copy, and may need the libraries that lie beside it.
-        for path in named_paths(command).filter(|path| path.is_relative() && path.exists()) {
-            let is_inside = !path.components().any(|part| part == Component::ParentDir);
-            if is_inside && !is_program(path) && path.file_name().is_some() {
+        for path in named_paths(command).filter(|path| !leaves_folder(path) && path.exists()) {
+            if !is_program(path) && path.file_name().is_some() {
                 folder.named.push(path.strip_prefix(".").unwrap_or(path).into());
                 folder.named.extend(folder.within(path).filter(|target| target != Path::new("")));
             }
@@ -96,6 +95,47 @@ impl WorkingFolder {
     /// Returns where `path` leads, if that is within the current folder.
     fn within(&self, path: &Path) -> Option<PathBuf> {
         Some(self.root.join(path).canonicalize().ok()?.strip_prefix(&self.root).ok()?.into())
+    }
+
+    /// Returns the name that `path` has within the current folder, also if nothing has it yet.
+    pub(crate) fn name_of(&self, path: &Path) -> Option<PathBuf> {
+        let whole = self.root.join(path);
+        match whole.strip_prefix(&self.root) {
+            Ok(name) if !leaves_folder(name) => Some(name.into()),
+            _ => Some(self.within(whole.parent()?)?.join(whole.file_name()?)),
+        }
+    }
+
+    /// Returns a sentence for each way in which nodes that run `command` lack files of their own.
+    pub(crate) fn notes(&self, command: &[String]) -> Vec<String> {
+        const NAMES_MAX: usize = 5;
+        let mut notes = Vec::new();
+        if !self.left_out.is_empty() {
+            let shown = self.left_out.iter().take(NAMES_MAX);
+            let mut names: Vec<String> = shown.map(|path| path.display().to_string()).collect();
+            if self.left_out.len() > NAMES_MAX {
+                names.push(format!("{} more", self.left_out.len() - NAMES_MAX));
+            }
+            notes.push(format!(
+                "too large to be copied for the nodes: {}. The limit is {} files and {} MiB, besides \
+                what the command names",
+                names.join(", "),
+                COPY_MAX.entries,
+                COPY_MAX.bytes >> 20
+            ));
+        }
+
+        for path in command.iter().map(|argument| Path::new(split_option(argument).1)) {
+            let is_copied = self.name_of(path).is_some_and(|name| !self.is_left_out(&name));
+            if leaves_folder(path) && path.is_dir() && !is_copied {
+                notes.push(format!(
+                    "{} is not copied, so all nodes share it, and no wipe erases it: name a folder \
+                    within the current one",
+                    path.display()
+                ));
+            }
+        }
+        notes
     }
 
     pub(crate) fn is_left_out(&self, path: &Path) -> bool {
@@ -206,23 +246,17 @@ impl WorkingFolder {
     }
 }
 
-/// Returns a sentence about the files and folders that were left out, if there are any.
-pub(crate) fn left_out_note(left_out: &[PathBuf]) -> Option<String> {
-    const NAMES_MAX: usize = 5;
-    let mut names: Vec<String> =
-        left_out.iter().take(NAMES_MAX).map(|path| path.display().to_string()).collect();
-    names.extend(
-        (left_out.len() > NAMES_MAX).then(|| format!("{} more", left_out.len() - NAMES_MAX)),
-    );
-    (!names.is_empty()).then(|| {
-        format!(
-            "too large to be copied for the nodes: {}. The limit is {} files and {} MiB, besides \
-            what the command names",
-            names.join(", "),
-            COPY_MAX.entries,
-            COPY_MAX.bytes >> 20
-        )
-    })
+/// Splits `--option=value` after its `=`. Any other argument is only a value.
+pub(crate) fn split_option(argument: &str) -> (&str, &str) {
+    match argument.find('=').filter(|_| argument.starts_with('-')) {
+        Some(end) => argument.split_at(end + 1),
+        None => ("", argument),
+    }
+}
+
+/// Returns true if a path may lead out of the folder in which it is used.
+pub(crate) fn leaves_folder(path: &Path) -> bool {
+    path.is_absolute() || path.components().any(|part| part == Component::ParentDir)
 }
 
 /// Returns each part of a command that could be a path: an argument, the value in `--option=value`,

@@ -267,7 +267,9 @@ fn check_consistency(
     let recording = match question.read(text.as_bytes()) {
         Ok(recording) => recording,
         Err(ReadError::Invalid(error)) => return Err(error),
-        Err(ReadError::TooLarge) => return too_hard(question.limits.reached().unwrap_or(StopReason::Memory)),
+        Err(ReadError::TooLarge) => {
+            return too_hard(question.limits.reached().unwrap_or(StopReason::Memory));
+        }
     };
     if let Content::Operations(history) = &recording.content
         && history.object.invariant().is_some()

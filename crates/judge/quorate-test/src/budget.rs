@@ -18,7 +18,7 @@ const GRACE_TIME: Duration = Duration::from_millis(300);
 const GRACE_PARTS: usize = 8;
 
 /// The time between two looks of the guard.
-const LOOK_INTERVAL: Duration = Duration::from_millis(2);
+const LOOK_INTERVAL: Duration = Duration::from_millis(4);
 
 /// The stack of the thread that does the work, which is as large as that of a main thread.
 const STACK_BYTES: usize = 8 << 20;

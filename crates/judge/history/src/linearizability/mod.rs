@@ -114,7 +114,7 @@ pub(crate) fn check_with_initial_values(
     }
     check_each_key(operations_by_key(history), limits, |operations, key| {
         let initial = initial(operations.first().and_then(|(_, one)| one.key.as_ref()));
-        let subhistory = subhistory_of(history.object, operations, &initial);
+        let subhistory = subhistory_of(history.object, operations, &initial, limits);
         let indices: Vec<usize> = operations.iter().map(|(at, _)| *at).collect();
         match key.check(&*subhistory) {
             KeyLinearizabilityOutcome::Holds(order) => {
@@ -137,6 +137,10 @@ pub(crate) fn check_with_initial_values(
 /// witness alone does not confirm a violation.
 const MAX_BRUTE_FORCE_OPERATIONS: usize = 16;
 
+/// The verifier compares each operation of a witness with each other one on its key. With more pairs
+/// than this, the witness stays unverified.
+const MAX_COMPARED_PAIRS: usize = 100_000_000;
+
 /// Confirms a violation by brute force over all orders of the witness, or else of all the
 /// operations `indices`. Returns false if the verifier cannot decide, as when there are too many
 /// operations, and an error if a legal order exists.
@@ -146,7 +150,9 @@ fn verify_violation(
     (indices, witness): (&[usize], &ViolationWitness),
 ) -> Result<bool, String> {
     let has_order = || Err("the reported violation has a legal order".into());
-    if matches!(witness.minimality, WitnessMinimality::Minimal | WitnessMinimality::Sufficient) {
+    let is_enough =
+        matches!(witness.minimality, WitnessMinimality::Minimal | WitnessMinimality::Sufficient);
+    if is_enough && witness.operations.len().saturating_mul(indices.len()) <= MAX_COMPARED_PAIRS {
         let others: Vec<usize> = indices
             .iter()
             .copied()
@@ -194,7 +200,7 @@ pub fn check_with_model<M: Model>(
 ) -> Result<ConsistencyCheckResult, HistoryError> {
     let operations = pair_events(log.events)?.operations;
     Ok(check_each_key(by_key(&operations), limits, |indices, key| {
-        let subhistory = ModelSubhistory::new(model, indices);
+        let subhistory = ModelSubhistory::new(model, indices, limits);
         let outcome = key.check(&subhistory);
         if let KeyLinearizabilityOutcome::Holds(order) = &outcome {
             verify::verify_precedence(
@@ -307,6 +313,7 @@ fn subhistory_of<'h>(
     object: ObjectType,
     operations: &[(usize, &'h Operation)],
     initial: &InitialValue,
+    limits: Limits,
 ) -> Box<dyn KeySubhistory + 'h> {
     let start = match initial {
         InitialValue::Value(value) => value.clone(),
@@ -318,9 +325,9 @@ fn subhistory_of<'h>(
     let inside = start.as_list().unwrap_or_default();
     let contents = |order| {
         let container = ContainerModel::new(order, &plain, inside);
-        Box::new(ContainerSubhistory::new(container, operations, inside.is_empty()))
+        Box::new(ContainerSubhistory::new(container, operations, inside.is_empty(), limits))
     };
-    let with = SubhistoryBuilder { operations };
+    let with = SubhistoryBuilder { operations, limits };
     match object {
         ObjectType::Versioned => with.model(VersionedRegisterModel::new(initial)),
         ObjectType::OwnedLock => with.model(lock(true, false)),
@@ -342,11 +349,12 @@ fn subhistory_of<'h>(
 /// The operations on one key, to be combined with a model into a `KeySubhistory`.
 struct SubhistoryBuilder<'o, 'h> {
     operations: &'o [(usize, &'h Operation)],
+    limits: Limits,
 }
 
 impl<'h> SubhistoryBuilder<'_, 'h> {
     fn model<M: Model + 'h>(&self, model: M) -> Box<dyn KeySubhistory + 'h> {
-        Box::new(ModelSubhistory::new(model, self.operations))
+        Box::new(ModelSubhistory::new(model, self.operations, self.limits))
     }
 }
 

@@ -241,8 +241,9 @@ impl<'m> ContainerSubhistory<'m> {
         model: ContainerModel,
         all: &[(usize, &'m Operation)],
         starts_empty: bool,
+        limits: Limits,
     ) -> Self {
-        Self { all: all.to_vec(), part: ModelSubhistory::new(model, all), starts_empty }
+        Self { all: all.to_vec(), part: ModelSubhistory::new(model, all, limits), starts_empty }
     }
 
     fn number(&self, value: &Value) -> Option<u32> {
@@ -281,7 +282,7 @@ impl<'m> ContainerSubhistory<'m> {
         for indices in by_value.into_values() {
             let own: Vec<(usize, &Operation)> =
                 indices.iter().map(|at| self.all[*at as usize]).collect();
-            let part = ModelSubhistory::new(&self.part.model, &own);
+            let part = ModelSubhistory::new(&self.part.model, &own, limits);
             let LinearizationProblem { mut object, intervals: spans } = part.full_problem();
             match search(&mut *object, &spans, limits, &mut 0) {
                 LinearizationOutcome::Linearizable(order) => {

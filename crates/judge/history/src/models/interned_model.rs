@@ -6,6 +6,7 @@ use std::hash::Hash;
 use rustc_hash::FxBuildHasher;
 
 use crate::history::{Operation, OperationCall};
+use crate::limits::Limits;
 use crate::model::Model;
 use crate::search::{RealTimeInterval, SequentialSpecification};
 use crate::subhistory::{KeySubhistory, LinearizationProblem, with_omitted};
@@ -87,6 +88,7 @@ impl<'m, M: Model> InternedModel<'m, M> {
         model: &'m M,
         operations: Vec<&'m Operation>,
         spans: &[RealTimeInterval],
+        limits: Limits,
     ) -> Self {
         let mut kinds: HashMap<(Option<&Value>, &OperationCall), u32, FxBuildHasher> =
             HashMap::default();
@@ -96,7 +98,7 @@ impl<'m, M: Model> InternedModel<'m, M> {
             *kinds.entry((by_process.then_some(&one.process), &one.call)).or_insert(fresh)
         };
         let kinds = operations.iter().map(kind).collect();
-        let matters_until = matters_until(model, &operations, spans);
+        let matters_until = matters_until(model, &operations, spans, limits);
         let start = model.initial_state();
         let bytes = model.bytes(&start);
         Self {
@@ -151,6 +153,7 @@ fn matters_until<M: Model>(
     model: &M,
     operations: &[&Operation],
     spans: &[RealTimeInterval],
+    limits: Limits,
 ) -> Vec<u32> {
     let both = || operations.iter().zip(spans);
     let mut completed: Vec<(&Operation, u32)> =
@@ -160,8 +163,13 @@ fn matters_until<M: Model>(
         if span.returned.is_some() {
             return 0;
         }
+        // To say that it always matters loses no order, and the search will stop at once anyway.
+        if limits.reached().is_some() {
+            return u32::MAX;
+        }
         let depends = |(to, _): &&(&Operation, u32)| model.may_affect(operation, to);
-        completed.iter().find(depends).map_or(0, |(_, position)| *position)
+        let mut later = completed.iter().take_while(|(_, position)| *position >= span.invoked);
+        later.find(depends).map_or(0, |(_, position)| *position)
     };
     both().map(until).collect()
 }
@@ -172,11 +180,13 @@ pub(crate) struct ModelSubhistory<'m, M: Model> {
     operations: Vec<&'m Operation>,
     spans: Vec<RealTimeInterval>,
     history_indices: Vec<usize>,
+    limits: Limits,
 }
 
 impl<'m, M: Model> ModelSubhistory<'m, M> {
-    pub(crate) fn new(model: M, all: &[(usize, &'m Operation)]) -> Self {
+    pub(crate) fn new(model: M, all: &[(usize, &'m Operation)], limits: Limits) -> Self {
         Self {
+            limits,
             model,
             operations: all.iter().map(|(_, one)| *one).collect(),
             spans: all.iter().map(|(_, one)| one.interval()).collect(),
@@ -202,7 +212,7 @@ impl<M: Model> KeySubhistory for ModelSubhistory<'_, M> {
         let all = with_omitted(&self.spans, kept);
         let operations = all.iter().map(|(at, _)| self.operations[*at as usize]).collect();
         let spans: Vec<RealTimeInterval> = all.iter().map(|(_, span)| *span).collect();
-        let object = InternedModel::new(&self.model, operations, &spans);
+        let object = InternedModel::new(&self.model, operations, &spans, self.limits);
         LinearizationProblem { object: Box::new(object), intervals: spans }
     }
 

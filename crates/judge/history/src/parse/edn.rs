@@ -28,11 +28,13 @@ pub(super) struct SyntaxError {
     pub(super) message: String,
     /// Whether more text could remove the error.
     pub(super) is_unfinished: bool,
+    /// Whether a limit of time or memory has stopped the parser, so that the text may be right.
+    pub(super) is_stopped: bool,
 }
 
 impl SyntaxError {
     pub(crate) fn new(at: usize, message: impl Into<String>) -> Self {
-        Self { at, message: message.into(), is_unfinished: false }
+        Self { at, message: message.into(), is_unfinished: false, is_stopped: false }
     }
 }
 
@@ -115,7 +117,7 @@ impl<'t> EdnReader<'t> {
             } else if !self.consume(b':') {
                 return Err(SyntaxError::new(at, "a keyword or } must come here"));
             }
-            self.values.add().map_err(|why| SyntaxError::new(at, why))?;
+            self.values.add()?;
             fields.push((self.next_token().into(), self.parse_value(1)?));
         }
     }
@@ -256,7 +258,7 @@ impl<'t> EdnReader<'t> {
                 let message = format!("{} is never closed", &self.text[open..=open]);
                 return Err(SyntaxError::new(open, message));
             }
-            self.values.add().map_err(|why| SyntaxError::new(open, why))?;
+            self.values.add()?;
             match self.small_integer() {
                 Some(number) => self.open.push(Value::Int(number)),
                 None => {

@@ -64,12 +64,8 @@ pub(super) fn read(text: &str, interpreter: &mut Interpreter<'_>) -> Result<(), 
                 continue;
             }
         };
-        if parsed.is_err()
-            && let Some(why) = limits.reached()
-        {
-            return Err(why.into());
-        }
         match (parsed, last) {
+            (Err(error), _) if error.is_stopped => return Err(ReadError::TooLarge),
             (Err(_), _) if !whole.ends_with('\n') && interpreter.leave_out_last(line) => {}
             (Err(error), _) => return Err(locate(text, line, error).into()),
             (_, Some(last)) => {

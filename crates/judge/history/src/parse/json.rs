@@ -63,21 +63,28 @@ pub(super) fn fields<'t>(
 
     let mut values = ValueCounter::new(limits);
     for (name, raw) in pairs {
-        fields.push((name, value(raw, &mut values).map_err(|why| SyntaxError::new(at, why))?));
+        fields.push((name, value(raw, &mut values).map_err(|error| SyntaxError { at, ..error })?));
     }
     Ok(at + objects.byte_offset())
 }
 
-pub(super) fn value(raw: &RawValue, values: &mut ValueCounter) -> Result<Value, String> {
+pub(super) fn value(raw: &RawValue, values: &mut ValueCounter) -> Result<Value, SyntaxError> {
     next_value(&mut raw.get(), 1, values)
 }
 
 /// Parses one value from the start of valid JSON and advances `text`. serde's own value type would
 /// lose the precision of long numbers.
-fn next_value(text: &mut &str, depth: usize, values: &mut ValueCounter) -> Result<Value, String> {
+fn next_value(
+    text: &mut &str,
+    depth: usize,
+    values: &mut ValueCounter,
+) -> Result<Value, SyntaxError> {
+    let invalid = |message| SyntaxError::new(0, message);
     values.add()?;
     if depth > DEPTH_MAX {
-        return Err(format!("values are nested more than {DEPTH_MAX} deep, which is the limit"));
+        return Err(invalid(format!(
+            "values are nested more than {DEPTH_MAX} deep, which is the limit"
+        )));
     }
     let (whole, bytes) = (*text, text.as_bytes());
     if let Some(open @ (b'{' | b'[')) = bytes.first() {
@@ -87,14 +94,18 @@ fn next_value(text: &mut &str, depth: usize, values: &mut ValueCounter) -> Resul
             rest = &rest[rest.bytes().take_while(is_blank).count()..];
             if matches!(rest.as_bytes().first(), Some(b']' | b'}') | None) {
                 *text = rest.get(1..).unwrap_or_default();
-                return if *open == b'[' { Ok(Value::List(parts)) } else { object(parts) };
+                return if *open == b'[' {
+                    Ok(Value::List(parts))
+                } else {
+                    object(parts).map_err(invalid)
+                };
             }
             parts.push(next_value(&mut rest, depth + 1, values)?);
         }
     }
     if bytes.first() == Some(&b'"') {
         let mut strings = serde_json::Deserializer::from_str(whole).into_iter::<String>();
-        let string = strings.next().transpose().map_err(|error| message(&error))?;
+        let string = strings.next().transpose().map_err(|error| invalid(message(&error)))?;
         *text = &whole[strings.byte_offset()..];
         return Ok(Value::Text(string.unwrap_or_default()));
     }

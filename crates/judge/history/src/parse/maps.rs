@@ -46,8 +46,8 @@ pub(super) fn read(
         let is_whole = rest.starts_with(close) && skip(rest, close.len()) == rest.len();
         if input.is_at_end && is_whole {
             return Ok(());
-        } else if let Some(why) = input.limits.reached() {
-            return Err(why.into());
+        } else if error.is_stopped {
+            return Err(ReadError::TooLarge);
         } else if error.is_unfinished && rest.len() > MAP_BYTES_MAX {
             return Err(too_long(line));
         } else if !input.is_at_end && (error.is_unfinished || is_whole) {

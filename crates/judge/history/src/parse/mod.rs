@@ -194,7 +194,8 @@ impl Value {
     /// Fails unless the text is one value.
     pub fn from_option(text: &str) -> Result<Self, String> {
         if let Ok(raw) = serde_json::from_str(text) {
-            return json::value(raw, &mut ValueCounter::new(Limits::NONE));
+            return json::value(raw, &mut ValueCounter::new(Limits::NONE))
+                .map_err(|error| error.message);
         }
         Ok(match text.parse().map_err(|error: HistoryError| error.message)? {
             Self::Symbol(word) => Self::Text(word),

@@ -1,5 +1,6 @@
 //! Keeps the limits within one event, whose values can take sixteen times the memory of its text.
 
+use super::edn::SyntaxError;
 use crate::limits::Limits;
 
 /// Counts the values that a parser builds, and looks at the limits now and then.
@@ -13,12 +14,13 @@ impl ValueCounter {
         Self { values: 0, limits }
     }
 
-    /// Counts one more value. Fails if a limit is reached. Whoever gets a syntax error therefore
-    /// looks at the limits before reporting it.
-    pub(super) fn add(&mut self) -> Result<(), &'static str> {
+    /// Counts one more value. Fails if a limit is reached.
+    pub(super) fn add(&mut self) -> Result<(), SyntaxError> {
         self.values += 1;
         match self.limits.reached_at(self.values) {
-            Some(_) => Err("a limit of time or memory is reached"),
+            Some(_) => {
+                Err(SyntaxError { is_stopped: true, ..SyntaxError::new(0, "it is too large") })
+            }
             None => Ok(()),
         }
     }

@@ -88,6 +88,7 @@ pub(super) fn find_serial_order(
     let subhistory = ModelSubhistory::new(
         SerialStoreModel { all, initial },
         &operations.iter().enumerate().collect::<Vec<_>>(),
+        limits,
     );
     let LinearizationProblem { mut object, intervals: spans } = subhistory.full_problem();
     match search(&mut *object, &spans, limits, &mut 0) {

@@ -161,7 +161,7 @@ impl MaelstromRunReport {
     /// Returns the notes that could change what the verdict means. Even `-q` prints them.
     fn warnings(&self) -> impl Iterator<Item = String> {
         let saved = self.saved_version.map(|_| "this is the run as it was saved".into());
-        saved.into_iter().chain(self.remark.clone()).chain(self.outcome.left_out_note())
+        saved.into_iter().chain(self.remark.clone()).chain(self.outcome.file_notes.clone())
     }
 
     pub(super) fn verdict(&self) -> Verdict {

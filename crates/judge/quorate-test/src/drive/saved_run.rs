@@ -125,7 +125,7 @@ impl SavedMaelstromRun {
         let Self { version, command, plan, failed, record, .. } = self;
         let Record { verdict, answered, bytes, used_timers, events } =
             record.unwrap_or_else(|| Record::of_plan(&plan, failed));
-        let (history, messages, left_out) = Default::default();
+        let (history, messages, file_notes) = Default::default();
         let outcome = RunOutcome {
             verdict,
             plan,
@@ -136,7 +136,7 @@ impl SavedMaelstromRun {
             answered,
             used_timers,
             is_stopped: false,
-            left_out,
+            file_notes,
         };
         MaelstromRunReport {
             saved_version: Some(version),

@@ -96,6 +96,8 @@ pub(super) fn read(
                 other_file(file).map(|other| format!("; or judge {other}, which has the same run"));
             CommandError::file(format!("{file}:{error}{}", other.unwrap_or_default())).into()
         }
-        ReadError::TooLarge => NotJudged::Unread(query.limits.reached().unwrap_or(StopReason::Memory)),
+        ReadError::TooLarge => {
+            NotJudged::Unread(query.limits.reached().unwrap_or(StopReason::Memory))
+        }
     })
 }

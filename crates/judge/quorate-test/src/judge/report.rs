@@ -113,10 +113,15 @@ impl CheckedHistory {
                 Outcome::Violated(Violation::Operations(witness, _)),
                 Content::Operations(history),
             ) => {
-                let shown = self.shown(witness);
-                let _ = writeln!(out, "\n{}", draw_timeline(&shown));
+                let all = self.shown(witness);
+                let shown = last_drawn(&all);
+                let _ = writeln!(out, "\n{}", draw_timeline(shown));
+                if shown.len() < all.len() {
+                    let earlier = plural((all.len() - shown.len()) as u128, "earlier operation");
+                    let _ = writeln!(out, "  {earlier} (--format json has all), and:");
+                }
                 shown.iter().for_each(|one| _ = writeln!(out, "  {}", describe_operation(one)));
-                let is_more = shown.len() > witness.operations.len();
+                let is_more = all.len() > witness.operations.len();
                 let writes = if is_more {
                     "; the writes of the values that were read are added"
                 } else {
@@ -182,12 +187,13 @@ impl CheckedHistory {
             Outcome::Violated(Violation::Operations(witness, reason)) => (witness, reason),
             _ => return None,
         };
-        let shown = self.shown(witness);
+        let all = self.shown(witness);
+        let shown = last_drawn(&all);
         let lines: HashMap<u32, String> =
             shown.iter().map(|one| (one.invoked, format!("line {}", one.line))).collect();
         let when = |event: u32| lines.get(&event).cloned().unwrap_or_default();
         let first_failure = witness.first_failure.map(|at| &self.recording.operations()[at]);
-        witness_svg(&self.heading(), reason, &shown, first_failure, &when)
+        witness_svg(&self.heading(), reason, shown, first_failure, &when)
     }
 
     fn heading(&self) -> String {
@@ -243,6 +249,12 @@ fn describe_transaction(one: &Transaction) -> String {
 /// The maximum number of operations that are printed as text from the legal order that proves a
 /// history consistent.
 const MAX_PRINTED_OPERATIONS: usize = 100;
+
+/// Returns the operations of a violation that are drawn. A timeline grows with the square of their
+/// number, and one that was not shrunk can have thousands.
+fn last_drawn<'a, 'h>(operations: &'a [&'h Operation]) -> &'a [&'h Operation] {
+    &operations[operations.len().saturating_sub(MAX_PRINTED_OPERATIONS)..]
+}
 
 /// The maximum length of a printed operation, in characters.
 const MAX_OPERATION_CHARS: usize = 100;
