@@ -138,6 +138,11 @@ def test_judge_names_the_event_that_is_wrong():
         q.judge([(0, "invoke", "read", None), (0, "ok")])
 
 
+def test_judge_keeps_its_budget_while_it_reads():
+    events = [(0, "invoke", "read", None), (0, "ok", "read", None)] * 5_000
+    assert "could not be read in time" in str(q.judge(events, budget=0))
+
+
 def interrupt(line, waiting, write):
     """Returns the exit code and the output of a command that gets Ctrl-C in a handler."""
     source = (ASSIGNMENTS / "phase-king" / "right" / "sorted-votes.py").read_text()

@@ -151,7 +151,12 @@ fn sigalrm_timer_is_detected() {
 }
 
 fn verdict(program: &NodeLaunchCommand, options: &PlanGenerationOptions) -> Verdict {
-    run(program, &RequestAndFaultPlan::new(options)).expect("the nodes work").verdict
+    // For nodes with timers the recovery really passes, so it is shorter than Maelstrom's.
+    let plan = RequestAndFaultPlan {
+        recovery: size(1_000_000, 10_000_000),
+        ..RequestAndFaultPlan::new(options)
+    };
+    run(program, &plan).expect("the nodes work").verdict
 }
 
 /// Returns the options of a run of `primary.py` without faults. With two clients, `--takeover`

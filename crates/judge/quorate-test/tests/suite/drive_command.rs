@@ -4,7 +4,8 @@ use std::path::Path;
 
 use quorate_seeds::size;
 
-use crate::program::{assert_rejected, run_args, run_printed, temp_folder};
+use crate::program::{run_args, run_printed, temp_folder};
+use crate::support::assert_says;
 
 /// Returns the path of one of the Python nodes in the tests of `quorate-maelstrom`.
 fn node(name: &str) -> String {
@@ -35,7 +36,9 @@ fn failing_run_is_shrunk_and_reproducible() {
     // An edited run file must not be able to choose which program is executed.
     let changed = std::fs::read_to_string(&saved).expect("a run").replace("python3", "true");
     std::fs::write(&saved, changed).expect("it can be written");
-    assert_rejected(&run_args(&["replay", &saved]), 2, "a command that was not saved here");
+    let unstarted = run_args(&["replay", &saved]);
+    assert_says(&unstarted, 2, "its command is not started");
+    assert_eq!(unstarted.line("  shown:"), output.line("  shown:"), "the file has the violation");
     assert_eq!(run_args(&["replay", &saved, "--", "python3", "-BS", &node]).code, 0);
     let again = run_printed(output.line("reproduce:").expect("a command"));
     assert_eq!(again.line("  shown:"), output.line("  shown:"));
