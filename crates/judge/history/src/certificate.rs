@@ -76,7 +76,7 @@ impl CertificateHeader {
         } else if version > VERSION_WITH_CONDITIONAL_PUTS {
             return Err(format!(
                 "has version {version}, and this program knows those up to \
-                {VERSION_WITH_CONDITIONAL_PUTS}: install a later Quorate, or judge the history again"
+                {VERSION_WITH_CONDITIONAL_PUTS}: install a later Quorate, or judge anew"
             ));
         }
         serde_json::from_str(json).map_err(|why| invalid(&why.to_string()))

@@ -2,7 +2,6 @@
 //!
 //! The error is a result, which tells something about the version of the key, and can be wrong.
 
-use crate::history::OperationCall;
 use crate::value::Value;
 
 /// The name of the operation. Its argument is `[version value]`, and its result is the error.
@@ -35,18 +34,5 @@ impl PutError {
     pub(crate) fn named(word: &Value) -> Option<Self> {
         let all = [Self::Version, Self::NoKey, Self::Maybe];
         all.into_iter().find(|error| word.as_name() == Some(error.as_str()))
-    }
-}
-
-impl OperationCall {
-    /// Returns the parts of a conditional put. One without a result may have taken effect.
-    pub(crate) fn conditional_put(&self) -> Option<ConditionalPut<'_>> {
-        let (CONDITIONAL_PUT, Some([Value::Int(version), value])) =
-            (&*self.name, self.input.as_list())
-        else {
-            return None;
-        };
-        let error = self.output.as_ref().map_or(Some(PutError::Maybe), PutError::named)?;
-        Some(ConditionalPut { version: *version, value, error })
     }
 }

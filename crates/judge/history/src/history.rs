@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::fmt::{self, Display};
 
-use crate::conditional_put::ConditionalPut;
+use crate::conditional_put::{CONDITIONAL_PUT, ConditionalPut, PutError};
 use crate::object_type::ObjectType;
 use crate::search::RealTimeInterval;
 use crate::value::Value;
@@ -61,6 +61,17 @@ impl OperationCall {
             ("cas", Value::List(two)) if two.len() == 2 => Some((&two[0], &two[1])),
             _ => None,
         }
+    }
+
+    /// Returns the parts of a conditional put. One without a result may have taken effect.
+    pub(crate) fn conditional_put(&self) -> Option<ConditionalPut<'_>> {
+        let (CONDITIONAL_PUT, Some([Value::Int(version), value])) =
+            (&*self.name, self.input.as_list())
+        else {
+            return None;
+        };
+        let error = self.output.as_ref().map_or(Some(PutError::Maybe), PutError::named)?;
+        Some(ConditionalPut { version: *version, value, error })
     }
 
     /// Returns the value that a write or a compare-and-set stores.

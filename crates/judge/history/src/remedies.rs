@@ -74,7 +74,7 @@ impl HistoryQuery {
         };
         // Only lists or maps can be balances, and a copy of a long history takes time and memory.
         let has_balances =
-            |one: &Operation| matches!(one.call.output, Some(Value::List(_) | Value::Map(_)));
+            |read: &Operation| matches!(read.call.output, Some(Value::List(_) | Value::Map(_)));
         let may_fit = object != ObjectType::OverdraftBank || history.all().any(has_balances);
         if !may_fit || self.limits.bytes_left() < history.bytes() {
             return None;

@@ -117,8 +117,8 @@ impl WorkingFolder {
                 names.push(format!("{} more", self.left_out.len() - NAMES_MAX));
             }
             notes.push(format!(
-                "too large to be copied for the nodes: {}. The limit is {} files and {} MiB, besides \
-                what the command names",
+                "too large to be copied for the nodes: {}. The limit is {} files and {} MiB, \
+                besides what the command names",
                 names.join(", "),
                 COPY_MAX.entries,
                 COPY_MAX.bytes >> 20

@@ -137,8 +137,8 @@ pub(crate) fn check_with_initial_values(
 /// witness alone does not confirm a violation.
 const MAX_BRUTE_FORCE_OPERATIONS: usize = 16;
 
-/// The verifier compares each operation of a witness with each other one on its key. With more pairs
-/// than this, the witness stays unverified.
+/// The verifier compares each operation of a witness with each other one on its key. With more
+/// pairs than this, the witness stays unverified.
 const MAX_COMPARED_PAIRS: usize = 100_000_000;
 
 /// Confirms a violation by brute force over all orders of the witness, or else of all the

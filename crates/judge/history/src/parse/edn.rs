@@ -5,6 +5,7 @@
 use std::str::FromStr;
 
 use super::Fields;
+use super::syntax_error::SyntaxError;
 use super::value_counter::ValueCounter;
 use crate::event::{HistoryError, intern_name};
 use crate::limits::Limits;
@@ -18,25 +19,6 @@ const COPIED_ELEMENTS_MAX: usize = 1 << 16;
 const CUT_TOKEN_BYTES: usize = 16;
 /// White space that [`u8::is_ascii_whitespace`] leaves out.
 const VERTICAL_TAB: u8 = 0x0b;
-
-/// A syntax error and its position in the input.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct SyntaxError {
-    /// The byte offset in the input at which the syntax error was found.
-    pub(super) at: usize,
-    /// The description of the syntax error, without a final full stop.
-    pub(super) message: String,
-    /// Whether more text could remove the error.
-    pub(super) is_unfinished: bool,
-    /// Whether a limit of time or memory has stopped the parser, so that the text may be right.
-    pub(super) is_stopped: bool,
-}
-
-impl SyntaxError {
-    pub(crate) fn new(at: usize, message: impl Into<String>) -> Self {
-        Self { at, message: message.into(), is_unfinished: false, is_stopped: false }
-    }
-}
 
 /// A parser that reads successive EDN values from a string.
 pub(super) struct EdnReader<'t> {

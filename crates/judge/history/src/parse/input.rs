@@ -2,8 +2,8 @@
 
 use std::io::Read;
 
-use super::edn::SyntaxError;
 use super::preamble::remove_comments;
+use super::syntax_error::SyntaxError;
 use crate::event::{HistoryError, ReadError};
 use crate::limits::Limits;
 

@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 
 use super::Fields;
-use super::edn::{EdnReader, SyntaxError};
+use super::edn::EdnReader;
 use super::fields::Interpreter;
 use super::input::locate;
+use super::syntax_error::SyntaxError;
 use crate::event::{EventType, HistoryError, ReadError};
 use crate::limits::Limits;
 use crate::value::Value;

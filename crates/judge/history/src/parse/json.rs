@@ -8,7 +8,8 @@ use serde::de::{Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
 use super::Fields;
-use super::edn::{DEPTH_MAX, SyntaxError, number};
+use super::edn::{DEPTH_MAX, number};
+use super::syntax_error::SyntaxError;
 use super::value_counter::ValueCounter;
 use crate::limits::Limits;
 use crate::value::Value;

@@ -11,6 +11,7 @@ mod jepsen_log;
 mod json;
 mod maps;
 mod preamble;
+mod syntax_error;
 mod timestamps;
 mod unread_fields;
 mod value_counter;

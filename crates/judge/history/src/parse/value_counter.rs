@@ -1,6 +1,6 @@
 //! Keeps the limits within one event, whose values can take sixteen times the memory of its text.
 
-use super::edn::SyntaxError;
+use super::syntax_error::SyntaxError;
 use crate::limits::Limits;
 
 /// Counts the values that a parser builds, and looks at the limits now and then.

@@ -29,7 +29,7 @@ impl MaelstromSimulation<'_> {
             self.request_all(|_| topology.clone())?;
         }
         if let Some(message) =
-            self.completed.iter().find_map(|one| malformed(self.plan.workload, one))
+            self.completed.iter().find_map(|request| malformed(self.plan.workload, request))
         {
             return Err(message.into());
         }

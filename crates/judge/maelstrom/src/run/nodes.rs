@@ -223,7 +223,7 @@ impl<'p> MaelstromSimulation<'p> {
         let sent = self.events.len();
         self.record_event(from, NodeTraceEventKind::Sent(to, text));
         let delays = match self.phase {
-            // With the short delay, nodes that never stop talking would make the recovery very long.
+            // With the short delay, nodes that never stop talking would send too many messages.
             SimulationPhase::End => vec![self.seed.delay(("recovery", sent))],
             SimulationPhase::Load if from != to => self.links.delays(from, to, &message["body"]),
             SimulationPhase::Start | SimulationPhase::Load => vec![CLIENT_DELAY],

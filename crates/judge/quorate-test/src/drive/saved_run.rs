@@ -146,10 +146,12 @@ impl SavedMaelstromRun {
 }
 
 impl Record {
-    /// Returns what a file without a record tells: the requests, the outages, and whether it failed.
+    /// Returns what a file without a record tells: the requests, the outages, and if it failed.
     fn of_plan(plan: &RequestAndFaultPlan, failed: bool) -> Self {
         let verdict = if failed {
-            let message = "the run had a violation. Its file has the requests and the faults, but not the replies".into();
+            let message = "the run had a violation. Its file has the requests and the faults, but \
+                not the replies"
+                .into();
             Verdict::Violated(WorkloadViolation {
                 message,
                 diagram: String::new(),

@@ -340,7 +340,10 @@ impl HistoryReport {
         let states: u64 = self.files.iter().map(|one| one.answer.configurations).sum();
         let seconds: f64 = self.files.iter().map(|one| one.seconds).sum();
         let stopped = self.stopped.iter().map(|(file, because)| {
-            json!({"file": file, "verdict": Verdict::Inconclusive.word(), "because": because, "notes": [], "witness": null})
+            json!({
+                "file": file, "verdict": Verdict::Inconclusive.word(), "because": because,
+                "notes": [], "witness": null,
+            })
         });
         let histories: Vec<Json> =
             self.files.iter().map(CheckedHistory::json).chain(stopped).collect();

@@ -32,10 +32,10 @@ fn history(records: &[Record]) -> String {
                 json!({"Value": value, "Version": version, "Err": "OK"}),
             ),
         };
-        format!(
-            "{}\n",
-            json!({"ClientId": client, "Input": input, "Output": output, "Call": start, "Return": end})
-        )
+        let record = json!({
+            "ClientId": client, "Input": input, "Output": output, "Call": start, "Return": end,
+        });
+        format!("{record}\n")
     };
     records.iter().enumerate().map(line).collect()
 }
