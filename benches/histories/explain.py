@@ -72,7 +72,7 @@ class Counter:
 
 
 class Stack:
-    writes, reads, end = "push", "pop", -1
+    writes, reads = "push", "pop"
 
     def __init__(self):
         self.elements = []
@@ -86,11 +86,7 @@ class Stack:
         if call["f"] == self.writes:
             self.elements.append(call["value"])
             return call["value"]
-        return self.elements.pop(self.end) if self.elements else None
-
-
-class Queue(Stack):
-    writes, reads, end = "enqueue", "dequeue", 0
+        return self.elements.pop() if self.elements else None
 
 
 class Lists:
@@ -182,7 +178,7 @@ def main():
     args = parser.parse_args()
 
     with tempfile.TemporaryDirectory() as temporary:
-        for model in (Register, Store, Cas, Counter, Stack, Queue, Lists, Registers):
+        for model in (Register, Store, Cas, Counter, Stack, Lists, Registers):
             for kind in ("stale", "invented"):
                 name = f"{model.__name__.lower()}-{kind}-{args.operations}"
                 if args.only not in name:
