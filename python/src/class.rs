@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use pyo3::prelude::*;
 use quorate::ballot_certificate::{CertificateFile, Verified};
-use quorate::internal::{Resources, ask_unwatched};
+use quorate::internal::{ask_unwatched, watched};
 use quorate::kernel::{Assumption, Timing};
 use quorate::prelude::Max;
 use quorate::question::Bounds;
@@ -28,7 +28,6 @@ use quorate::script::{Event, Lie, Strategy};
 use quorate::trace::{Outcome, Trace};
 use quorate::verdict::{JobOutcome, JobRecord, Note};
 use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Verdict};
-use quorate_simulator::watchdog::watch;
 use quorate_terminal::command_error::exit;
 
 use crate::codec::{MESSAGES, OrderObserved};
@@ -146,7 +145,9 @@ impl Class {
         catalogue: &Catalogue,
         question: &Question,
     ) -> Result<(Verdict, Vec<String>), Failure> {
+        // The check may begin anew, and its budget does not.
         let mut question = question.clone();
+        let resources = question.start();
         if flips_bits(&question) {
             let text = "a Python object has no layout in bits: leave out flips and protect";
             return Err(Error::question(text).into());
@@ -174,12 +175,9 @@ impl Class {
             // The watchdog may abandon the thread, so that gets copies of all that it uses.
             let catalogue = catalogue.clone();
             let question = self.fitted_to_replay(&question)?;
-            let resources = Resources::start(&question.budget);
             let ask = move || ask_unwatched(&catalogue, &question);
             // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
-            let watched =
-                watch(|time| resources.is_spent(time), || Python::attach(|py| py.detach(ask)));
-            watched.map_err(|stuck| Error::Unfinished(stuck.to_string()))?
+            watched(&resources, || Python::attach(|py| py.detach(ask)))
         })
     }
 

@@ -27,7 +27,8 @@ impl From<PyErr> for Failure {
 
 /// Returns the exception of `_errors.py` that has the error's exit code.
 pub(crate) fn exception(error: impl Into<quorate_commands::Failure>) -> PyErr {
-    let CommandError { code, text } = error.into().0;
+    let error = error.into().0;
+    let (code, text) = (error.code, error.to_string());
     Python::attach(|py| {
         let module = py.import("quorate._errors");
         match module.and_then(|module| module.call_method1("from_core", (code, text))) {

@@ -10,8 +10,8 @@ use pyo3::prelude::*;
 use quorate::question::{KEYS, Key, Keyword};
 use quorate::trace::text::hint;
 use quorate::{Catalogue, Error, Method, Question, Verdict};
-use quorate_commands::report::Answer;
-use quorate_commands::trace_files::{check_files, read_trace, unfit, write_outputs};
+use quorate_commands::report::{Answer, saved_run};
+use quorate_commands::trace_files::{check_files, read_trace, write_outputs};
 use quorate_diagram::TextOptions;
 use quorate_terminal::file_io::check_outputs;
 use quorate_terminal::output::OutputArgs;
@@ -90,7 +90,7 @@ impl Engine {
         output: Output,
     ) -> PyResult<Forms> {
         let question = read(&self.catalogue, method, name, keywords).map_err(exception)?;
-        check_files(&question, &output.args()).map_err(exception)?;
+        check_files(&question, &output.args(), &[]).map_err(exception)?;
         py.detach(|| {
             let (verdict, notes) = match &self.class {
                 Some(class) => class.ask(&self.catalogue, &question)?,
@@ -116,7 +116,16 @@ impl Engine {
             };
             match result {
                 Ok((verdict, notes)) => self.show(&verdict, notes, &output).map_err(exception),
-                Err(Failure::Library(error)) => Err(exception(unfit(&path, error.into()))),
+                Err(Failure::Library(error)) => {
+                    let why = error.into();
+                    let mut failure =
+                        saved_run::write(&self.catalogue, &path, &trace, &output.args(), why);
+                    if !output.quiet {
+                        let picture = saved_run::text(&trace, false, output.verbose);
+                        failure.0.text += &format!("\n\n{}", picture.trim_end());
+                    }
+                    Err(exception(failure))
+                }
                 Err(Failure::Python(error)) => Err(error),
             }
         })

@@ -252,7 +252,7 @@ def test_a_checkpoint_of_an_earlier_engine_is_done_anew(tmp_path):
     command = ["check", "jobs.py", "--max-timeouts", "3", "--checkpoint", "jobs.checkpoint", "-v"]
 
     printed = quorate(*command, "--budget", "0s", cwd=tmp_path).stdout
-    assert "An earlier version of the engines has saved jobs.checkpoint" in printed
+    assert "has changed since jobs.checkpoint was saved" in printed
 
     # That has replaced the file by one of this engine.
     assert "was resumed" in quorate(*command, "--budget", "0s", cwd=tmp_path).stdout

@@ -38,7 +38,7 @@
 //! engine. A question is *bounded* if it is about the runs within bounds.
 
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_adapter::{Config, Coverage, Facts, Judged, Member, Naming, Session, Source};
 use quorate_catalogue::capabilities::OnPanic;
@@ -56,7 +56,8 @@ use crate::evidence::{self, Evidence, Finding, OpenReason};
 use crate::experiment::{Experiment, Required};
 use crate::judge::Verdict;
 use crate::note::Note;
-use crate::plan::{Ledger, gather};
+use crate::plan::{Ledger, SoFar, gather};
+use crate::question::resources::Resources;
 use crate::question::{Budget, LIBRARY_PREFIX, Max, Method, Question, Section};
 use crate::run::Run;
 use crate::scope::Dimension;
@@ -72,9 +73,12 @@ const NODES_MAX: u16 = 16;
 const AUDIT_STEPS_MAX: u64 = 20_000;
 const AUDIT_STEPS_MIN: u64 = 2_000;
 
-/// The time for which a run may still be minimised after the budget and a further tenth of it have
-/// passed. The audit of a proof gets as much.
-const GRACE: Duration = Duration::from_secs(5);
+/// The percentage of the overtime after which the engines get no new steps.
+const STEPS_OVERTIME: u32 = 75;
+
+/// The percentages of the overtime at which an audit ends: any audit, and that of a proof.
+const AUDIT_OVERTIME: u32 = 50;
+const PROOF_AUDIT_OVERTIME: u32 = 90;
 
 /// The runs of a sweep, unless another number or a budget is given. Nearly all their steps are new.
 const SWEEP_RUNS: u64 = 200;
@@ -152,8 +156,16 @@ impl Adapter {
     /// # Errors
     /// If the question is invalid, or the adapter fails or contradicts itself.
     pub fn ask(&self, question: &Question) -> Result<Verdict> {
-        let completed = Question { node: self.command.clone(), ..with_defaults(question.clone()) };
-        let answer = self.watched(move |adapter| adapter.answer(&completed));
+        let mut completed =
+            Question { node: self.command.clone(), ..with_defaults(question.clone()) };
+        // The audit and the repetition of a counterexample come after the search, and are slow.
+        let resources = completed.start().with_reserve();
+        completed.started = Some(resources.clone());
+
+        // The engines look at the clock too seldom for a slow adapter, so the session has a
+        // deadline too.
+        let deadline = resources.overtime(STEPS_OVERTIME);
+        let answer = self.watched(&resources, move |adapter| adapter.answer(&completed, deadline));
         match &question.origin {
             Some(origin) => answer.map_err(|error| origin.locate(error)),
             None => answer,
@@ -162,15 +174,9 @@ impl Adapter {
 
     /// Answers a question that has its defaults, with up to three searches: the one that was asked
     /// for, one with further liveness requirements, and one beyond a panic.
-    fn answer(&self, question: &Question) -> Result<Verdict> {
+    fn answer(&self, question: &Question, deadline: Option<Instant>) -> Result<Verdict> {
         let name = question.subject.protocol.as_deref();
         let n = question.group.n.unwrap_or(0);
-        // The engines look at the clock too seldom for a slow adapter, so the session has a
-        // deadline too.
-        let deadline = question
-            .budget
-            .budget
-            .and_then(|time| Instant::now().checked_add(time.saturating_add(time / 10 + GRACE)));
         // A single run gains nothing from merged histories, so it need not rely on `state`.
         let naming = if question.method == Method::Run { Naming::History } else { Naming::State };
 
@@ -220,7 +226,7 @@ impl Adapter {
     /// If the trace is not one of a library, or the adapter fails or contradicts itself.
     pub fn replay(&self, trace: &Trace) -> Result<Verdict> {
         let trace = trace.clone();
-        self.watched(move |adapter| {
+        self.watched(&Resources::start(&Budget::default()), move |adapter| {
             let judged = Judged::among(
                 trace.footer.requirements.iter().map(|requirement| &requirement.name),
             );
@@ -278,17 +284,15 @@ impl Adapter {
         self.judge(session, &beyond, Ok(ledger)).map(Some)
     }
 
-    /// Does `work`, and gives it up if a node in this process hangs. An adapter in a process of its
-    /// own needs no such watch, since it is killed if it hangs.
+    /// Does `work`, and gives it up if it overruns its resources or a node in this process hangs.
     fn watched(
         &self,
+        resources: &Resources,
         work: impl FnOnce(&Self) -> Result<Verdict> + Send + 'static,
     ) -> Result<Verdict> {
-        if self.command.is_some() {
-            return work(self);
-        }
-        let adapter = self.clone();
-        watched(&Budget::default(), move || work(&adapter))
+        let source = self.source.clone().until(resources.overtime(PROOF_AUDIT_OVERTIME));
+        let adapter = Self { source, command: self.command.clone() };
+        watched(resources, move || work(&adapter))
     }
 
     /// Starts a session for `n` nodes. `name` is the protocol that a scenario or a trace names.
@@ -430,9 +434,8 @@ fn audit(
     let wanted = if may_prove { coverage.steps * 100 } else { coverage.steps / 10 };
     let wanted = wanted.clamp(AUDIT_STEPS_MIN, AUDIT_STEPS_MAX);
 
-    let grace = if may_prove { GRACE } else { GRACE / 5 };
-    let end = asked.deadline().map(|deadline| deadline.max(Instant::now()) + grace);
-    let is_late = || end.is_some_and(|end| Instant::now() > end);
+    let overtime = if may_prove { PROOF_AUDIT_OVERTIME } else { AUDIT_OVERTIME };
+    let is_late = || asked.resources.is_past_overtime(overtime);
 
     let steps = session.audit(wanted, asked.seed(), &is_late).map_err(Error::Adapter)?;
     if may_prove && steps < wanted {
@@ -443,7 +446,7 @@ fn audit(
 
 /// Runs the jobs that the plan chooses for the experiment, and returns their evidence.
 fn search(asked: &Experiment) -> Result<Ledger> {
-    recover_afresh(asked, gather(asked)?)
+    recover_afresh(asked, gather(asked, &SoFar::default())?)
 }
 
 /// Returns the requirement of each counterexample in the ledger.

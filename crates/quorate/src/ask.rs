@@ -9,69 +9,102 @@
 //! record of a run.
 
 use quorate_catalogue::Catalogue;
+use quorate_checker::StopReason;
 use quorate_kernel::any::AnyProtocol;
-use quorate_simulator::{SimulatedRun, watchdog};
+use quorate_simulator::SimulatedRun;
+use quorate_simulator::watchdog::{self, GivenUp, Resource};
 use quorate_trace::Trace;
 
-use crate::engine::{NetworkRunner, repeat};
-use crate::error::{Error, Result};
-use crate::evidence::{Evidence, Source};
+use crate::engine::{NetworkRunner, repeat, run_of_plan};
+use crate::error::{Error, Result, TIME_IS_UP};
+use crate::evidence::{Evidence, Source, Stop};
 use crate::experiment::Experiment;
 use crate::judge::{Verdict, judge};
 use crate::note::Note;
-use crate::plan::gather;
+use crate::plan::{SoFar, gather};
+use crate::question::resources::Resources;
 use crate::question::{Budget, Labels, Method, Question};
-use crate::resources::Resources;
 use crate::task::Task;
 
 /// Answers a question about a protocol of the catalogue. A violation is a verdict, and no error.
 ///
 /// # Errors
-/// If the question is invalid, or a handler never returns.
+/// If the question is invalid, a handler never returns, or a single run outlasts the budget.
 pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
-    // A protocol whose panics are caught is a user's code, whose handlers may also never return.
-    let entry = question.subject.protocol.as_ref().and_then(|name| catalogue.find(name));
-    let needs_watch = entry.is_some_and(|entry| entry.capabilities.contains_panics());
-    if !needs_watch {
-        return ask_unwatched(catalogue, question);
-    }
+    // The work gets copies, because a thread that is given up outlives this call.
+    let (catalogue, mut question) = (catalogue.clone(), question.clone());
+    let resources = question.start();
+    let so_far = SoFar::default();
+    let shared = so_far.clone();
 
-    // The work gets copies, because a thread that hangs outlives this call.
-    let catalogue = catalogue.clone();
-    let copy = question.clone();
-    watched(&question.budget, move || ask_unwatched(&catalogue, &copy))
+    let work = move || answer(&catalogue, &question, &shared);
+    watchdog::watch(|| resources.allowance(), work).unwrap_or_else(|why| {
+        let stop = match why {
+            GivenUp::Stuck(_) => return Err(unfinished(why)),
+            GivenUp::Overrun(resource) => stop_for(resource),
+        };
+        so_far.verdict(stop).ok_or_else(|| unfinished(why))
+    })
 }
 
 /// Answers as [`ask`] does, but on this thread. This function is for an interpreter, which prepares
-/// the thread and watches its handlers itself.
+/// the thread within [`watched`].
 ///
 /// # Errors
 /// If the question is invalid.
 pub fn ask_unwatched(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
+    answer(catalogue, question, &SoFar::default())
+}
+
+fn answer(catalogue: &Catalogue, question: &Question, so_far: &SoFar) -> Result<Verdict> {
+    let attempt = || {
+        let (asked, example_note) = with_example(Experiment::new(catalogue, question)?)?;
+        let mut ledger = gather(&asked, so_far)?;
+        if let Some(first) = ledger.evidence.first_mut() {
+            first.notes.extend(example_note);
+        }
+        ledger.verdict()
+    };
+
     // If the question comes from a file, an error says where in that file the cause is.
-    answer(catalogue, question).map_err(|error| match &question.origin {
+    attempt().map_err(|error| match &question.origin {
         Some(origin) => origin.locate(error),
         None => error,
     })
 }
 
-fn answer(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
-    let (asked, example_note) = with_example(Experiment::new(catalogue, question)?)?;
-    let mut ledger = gather(&asked)?;
-    if let Some(first) = ledger.evidence.first_mut() {
-        first.notes.extend(example_note);
-    }
-    ledger.verdict()
+/// Does work on another thread, and gives it up if it overruns its resources or a handler never
+/// returns.
+///
+/// # Errors
+/// In those cases, and if the work fails.
+pub fn watched<T: Send + 'static>(
+    resources: &Resources,
+    work: impl FnOnce() -> Result<T> + Send + 'static,
+) -> Result<T> {
+    watchdog::watch(|| resources.allowance(), work).map_err(unfinished)?
 }
 
-/// Does work that calls a user's protocol, and gives it up if a handler never returns.
-pub(crate) fn watched(
-    budget: &Budget,
-    work: impl FnOnce() -> Result<Verdict> + Send + 'static,
-) -> Result<Verdict> {
-    let resources = Resources::start(budget);
-    watchdog::watch(|time| resources.is_spent(time), work)
-        .map_err(|stuck| Error::Unfinished(stuck.to_string()))?
+fn unfinished(why: GivenUp) -> Error {
+    match why {
+        GivenUp::Stuck(stuck) => Error::Unfinished(stuck.to_string()),
+        GivenUp::Overrun(resource) => overrun_error("the work has not ended", resource),
+    }
+}
+
+/// Returns the error of work that was given up. `what` says how far it has come.
+pub fn overrun_error(what: &str, resource: Resource) -> Error {
+    Error::Unfinished(match resource {
+        Resource::Time => format!("{what}: {TIME_IS_UP}"),
+        Resource::Memory => format!("{what}: {}", stop_for(resource)),
+    })
+}
+
+fn stop_for(resource: Resource) -> Stop {
+    match resource {
+        Resource::Time => Stop::TIME,
+        Resource::Memory => Stop::Engine(StopReason::Memory),
+    }
 }
 
 /// Returns the experiment with the protocol's example, if it asks for a single run and says nothing
@@ -108,9 +141,23 @@ pub(crate) fn with_example(asked: Experiment) -> Result<(Experiment, Option<Note
 pub fn replay(catalogue: &Catalogue, trace: &Trace) -> Result<Verdict> {
     let catalogue = catalogue.clone();
     let trace = trace.clone();
-    watched(&Budget::default(), move || {
+    watched(&Resources::start(&Budget::default()), move || {
         let evidence = Evidence::of_run(repeat(&catalogue, &trace)?, &Source::Script);
         judge(&evidence.experiment.clone(), &[evidence])
+    })
+}
+
+/// Returns the scenario that gives the faults and the schedule of a trace to the protocol as it is
+/// now, whether or not that repeats the run.
+///
+/// # Errors
+/// If the protocol is unknown, or cannot take them.
+pub fn script_of(catalogue: &Catalogue, trace: &Trace) -> Result<Question> {
+    let (catalogue, trace) = (catalogue.clone(), trace.clone());
+    watched(&Resources::start(&Budget::default()), move || {
+        let mut question = run_of_plan(&catalogue, &trace)?.question()?;
+        question.labels.names = trace.header.names;
+        Ok(question)
     })
 }
 

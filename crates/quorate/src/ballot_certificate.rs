@@ -16,9 +16,10 @@ pub use quorate_checker::network::RealBallotSearch;
 use quorate_checker::network::{BallotCertificate, Rejection};
 use quorate_kernel::Assumption;
 use quorate_threshold::theorem::Sizes;
+use serde::Deserialize;
 
-pub use crate::ballot_file::CertificateFile;
-use crate::ballot_file::{SCHEMA, VERSION};
+use crate::ballot_file::VERSION;
+pub use crate::ballot_file::{CertificateFile, SCHEMA};
 use crate::engine::NetworkRunner;
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Stop};
@@ -27,9 +28,7 @@ use crate::note::Note;
 use crate::phrase::assumed;
 use crate::question::{Method, Question};
 use crate::scope::Limit;
-
-/// The largest size of a file that is read, in bytes.
-const BYTES_MAX: u64 = 1 << 30;
+use crate::stored::{Format, Saved};
 
 /// A certificate that the verifier has accepted.
 #[derive(Clone, Debug)]
@@ -78,22 +77,28 @@ pub(crate) fn write(asked: &Experiment, evidence: &[Evidence]) -> Result<Option<
 }
 
 impl CertificateFile {
-    /// Reads a file. Returns `None` if it is no certificate for any number of ballots, and an error
-    /// if it is a damaged one.
-    pub fn read(path: &Path) -> Option<Result<Self>> {
-        let metadata = std::fs::metadata(path).ok()?;
-        if !metadata.is_file() || metadata.len() > BYTES_MAX {
-            return None;
-        }
-        let text = std::fs::read_to_string(path).ok()?;
-        if !text.contains(SCHEMA) {
-            return None;
+    /// Reads the text of the file at `path`.
+    ///
+    /// # Errors
+    /// If it is no certificate for any number of ballots, or a damaged one.
+    pub fn read(path: &Path, text: &str) -> Result<Saved<Self>> {
+        /// What every version of the file has.
+        #[derive(Deserialize)]
+        struct Asked {
+            question: Question,
         }
 
-        Some(match serde_json::from_str::<Self>(&text) {
-            Ok(file) => Ok(Self { path: path.into(), ..file }),
-            Err(error) => Err(refused(path, error)),
-        })
+        let format = Format::of(text).map_err(|error| refused(path, error))?;
+        format.check(path, SCHEMA, VERSION)?;
+        if format.version < VERSION {
+            let Asked { question } =
+                serde_json::from_str(text).map_err(|error| refused(path, error))?;
+            return Ok(Saved::Outdated(Box::new(question.bare().method(Method::Check))));
+        }
+
+        let file: Self = serde_json::from_str(text).map_err(|error| refused(path, error))?;
+        // Anybody may have written the file, so it must not choose other files or the budget.
+        Ok(Saved::Current(Self { path: path.into(), question: file.question.bare(), ..file }))
     }
 
     /// Returns the name of the protocol that the certificate is about.
@@ -116,10 +121,7 @@ fn refused(path: &Path, why: impl Display) -> Error {
 
 /// Returns what the file proves, or says why it is refused.
 fn verify(catalogue: &Catalogue, file: &CertificateFile) -> Result<Verified, String> {
-    let CertificateFile { schema, version, question, certificate, .. } = file;
-    if schema != SCHEMA || *version != VERSION {
-        return Err(format!("{SCHEMA} version {VERSION} is what can be read"));
-    }
+    let CertificateFile { question, certificate, .. } = file;
     let certificate = match (certificate, &file.all_sizes) {
         (Some(certificate), None) => certificate,
         (None, Some(certificate)) => return verify_all_sizes(catalogue, question, certificate),

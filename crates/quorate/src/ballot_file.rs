@@ -11,7 +11,8 @@ use crate::error::{Error, Result};
 use crate::note::Note;
 use crate::question::Question;
 
-pub(crate) const SCHEMA: &str = "quorate/ballots-certificate";
+/// The name of the format.
+pub const SCHEMA: &str = "quorate/ballots-certificate";
 pub(crate) const VERSION: u32 = 2;
 
 /// A certificate, with the question that it answers.
@@ -53,7 +54,7 @@ impl CertificateFile {
     /// Writes the file, and returns the note that says so.
     pub(crate) fn save(&self) -> Result<Note> {
         let bytes = serde_json::to_vec(self).expect("the keys of a certificate are strings");
-        std::fs::write(&self.path, bytes).map_err(Error::writing(&self.path))?;
+        quorate_files::write(&self.path, &bytes).map_err(Error::writing(&self.path))?;
         Ok(Note::Wrote(self.path.clone()))
     }
 }

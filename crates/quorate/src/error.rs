@@ -8,6 +8,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use quorate_files::ReadError;
+
 use crate::text::Text;
 
 /// The result type of the library's functions.
@@ -103,6 +105,15 @@ impl Error {
     /// Creates the error of an invalid value of `key`.
     pub fn key(key: &'static str, text: impl Display) -> Self {
         Self::Question { key: Some(key), text: text.to_string().into() }
+    }
+}
+
+impl From<ReadError> for Error {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::Io(path, source) => Self::reading(path)(source),
+            _ => Self::File(error.to_string()),
+        }
     }
 }
 

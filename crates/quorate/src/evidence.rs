@@ -66,7 +66,7 @@ pub(crate) struct Evidence {
     pub(crate) ballot_obstacle: Option<String>,
     /// What has become of the search, if it was shared with other processes.
     pub(crate) saving: Option<Saving>,
-    /// Whether that search has begun again, because its checkpoint was of an earlier engine.
+    /// Whether that search has begun again, because its checkpoint was of other code.
     pub(crate) is_redone: bool,
     pub(crate) statistics: Statistics,
     /// Remarks for the reader. No decision depends on them.

@@ -73,11 +73,11 @@ mod phrase;
 mod plan;
 mod progress;
 pub mod question;
-mod resources;
 mod run;
 mod scope;
 pub mod script;
 mod statistics;
+mod stored;
 mod subject;
 mod task;
 mod text;
@@ -91,10 +91,12 @@ pub mod internal {
     pub use quorate_catalogue::{Databases, OwnBounds};
     pub use quorate_checker::network::ROUND_BEYOND_BOUNDS;
 
-    pub use crate::ask::{ask_unwatched, judge_observed};
+    pub use crate::ask::{ask_unwatched, judge_observed, overrun_error, script_of, watched};
     pub use crate::engine::{NetworkRunner, RoundsRunner, erase_inputs};
     pub use crate::experiment::{CALLS_FAIL, REPEAT_REQUESTS};
-    pub use crate::resources::Resources;
+    pub use crate::question::resources::Resources;
+    pub use crate::stored::Format;
+    pub use quorate_simulator::watchdog::Resource;
 }
 
 /// The types, traits and macros needed to write and check a protocol of your own.
@@ -145,6 +147,7 @@ pub use quorate_trace as trace;
 pub use quorate_trace::Outcome;
 pub use run::{Fault, ProcessSummary, Run, Witness};
 pub use script::Script;
+pub use stored::Saved;
 pub use subject::{Subject, protocol, protocol_as, rounds, rounds_as};
 pub use task::Task;
 pub use text::{Part, Text};

@@ -301,7 +301,8 @@ pub enum Note {
     #[display("The search was resumed from {}. The time shown excludes the earlier work.",
         _0.display())]
     Resumed(PathBuf),
-    #[display("An earlier version of the engines has saved {}, so the search began again.",
+    #[display("The protocol or Quorate has changed since {} was saved, so the search began \
+        again.",
         _0.display())]
     Redone(PathBuf),
     #[display("The search is saved in {}.", _0.display())]

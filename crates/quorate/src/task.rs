@@ -2,7 +2,7 @@
 //!
 //! A question is resolved once into three values that do not mix: its [`Task`], its
 //! [`Scope`](crate::scope::Scope), which says which runs are meant, and its
-//! [`Resources`](crate::resources::Resources), which select no runs (decision 0075).
+//! [`Resources`](crate::question::resources::Resources), which select no runs (decision 0075).
 //!
 //! A state is *bivalent* if both decisions can still be reached from it. A *guided* search steers
 //! random runs by coverage.

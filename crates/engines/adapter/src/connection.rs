@@ -5,7 +5,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU32};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use quorate_node::{Node, Server};
 
@@ -29,25 +29,41 @@ pub(crate) type Connection = Box<dyn FnMut(&str) -> Result<String, String> + Sen
 
 /// Starts an adapter, as often as a fresh one is needed.
 #[derive(Clone)]
-pub struct Source(pub(crate) Arc<dyn Fn() -> Result<Connection, String> + Send + Sync>);
+pub struct Source {
+    start: Arc<dyn Fn(Option<Instant>) -> Result<Connection, String> + Send + Sync>,
+    /// The time after which nobody waits for an adapter to exit by itself.
+    until: Option<Instant>,
+}
 
 impl Source {
     /// A program with its arguments. No shell reads them.
     pub fn command(words: Vec<String>) -> Self {
-        Self(Arc::new(move || {
-            let mut pipes = Pipes::open(&words)?;
+        let start = move |until| -> Result<Connection, String> {
+            let mut pipes = Pipes::open(&words, until)?;
             Ok(Box::new(move |lines| pipes.exchange(lines)))
-        }))
+        };
+        Self { start: Arc::new(start), until: None }
     }
 
     /// Nodes in this process.
     pub fn of<N: Node<Message: Send, Disk: Send> + Send + 'static>() -> Self {
-        Self(Arc::new(|| {
+        let start = |_| -> Result<Connection, String> {
             let mut server = Server::<N>::default();
             Ok(Box::new(move |lines| {
                 Ok(lines.lines().flat_map(|line| server.answer(line)).collect())
             }))
-        }))
+        };
+        Self { start: Arc::new(start), until: None }
+    }
+
+    /// Lets an adapter that is no longer needed be killed at this time at the latest.
+    #[must_use]
+    pub fn until(self, until: Option<Instant>) -> Self {
+        Self { until, ..self }
+    }
+
+    pub(crate) fn connect(&self) -> Result<Connection, String> {
+        (self.start)(self.until)
     }
 }
 
@@ -101,10 +117,12 @@ struct Pipes {
     input: Option<ChildStdin>,
     output: BufReader<ChildStdout>,
     watched: Arc<Watched>,
+    /// See [`Source::until`].
+    until: Option<Instant>,
 }
 
 impl Pipes {
-    fn open(words: &[String]) -> Result<Self, String> {
+    fn open(words: &[String], until: Option<Instant>) -> Result<Self, String> {
         let (program, arguments) = words.split_first().ok_or("has an empty command")?;
         let mut command = Command::new(program);
         // Python's sets would have another order in each process.
@@ -118,7 +136,7 @@ impl Pipes {
         let watched = Arc::new(watched);
         let weak = Arc::downgrade(&watched);
         std::thread::spawn(move || Watched::watch(&weak));
-        Ok(Self { input: Some(input), output: BufReader::new(output), watched })
+        Ok(Self { input: Some(input), output: BufReader::new(output), watched, until })
     }
 
     fn exchange(&mut self, lines: &str) -> Result<String, String> {
@@ -180,7 +198,8 @@ impl Drop for Pipes {
         // Tools for coverage write their counts only if the program ends by itself.
         self.input = None;
         for _ in 0..EXIT_POLLS_MAX {
-            if !matches!(lock(&self.watched.child).try_wait(), Ok(None)) {
+            let is_late = self.until.is_some_and(|until| Instant::now() >= until);
+            if is_late || !matches!(lock(&self.watched.child).try_wait(), Ok(None)) {
                 break;
             }
             std::thread::sleep(EXIT_POLL_INTERVAL);

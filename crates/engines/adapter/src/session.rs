@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, Mutex, OnceLock};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use quorate_fuzzer::Random;
 use quorate_kernel::Process;
@@ -17,9 +17,6 @@ use crate::lines::{Effects, Event, Hello, Status, TimedEvent};
 use crate::table::{DOWN, Id, Naming, Table};
 use crate::time::{Durations, Time};
 use crate::transcript::{Exchange, exchanges};
-
-/// The time before the deadline in which an engine should only finish the run that it is making.
-const MARGIN: Duration = Duration::from_secs(2);
 
 /// A running adapter. Each of its errors completes the sentence "the adapter ...".
 pub struct Session {
@@ -144,11 +141,6 @@ impl Session {
     /// Returns true if the deadline has kept a step from an engine, whose result is then void.
     pub fn is_overdue(&self) -> bool {
         self.is_overdue.load(Relaxed)
-    }
-
-    /// Returns true if the deadline is so near that an engine should return what it has.
-    pub fn is_nearly_overdue(&self) -> bool {
-        self.deadline.is_some_and(|deadline| Instant::now() + MARGIN > deadline)
     }
 
     /// Checks that the adapter has answered each event.

@@ -73,7 +73,7 @@ pub(crate) struct Table {
 impl Table {
     /// Starts an adapter for a group of `n`.
     pub(crate) fn open(source: &Source, n: u16, naming: Naming) -> Result<Self, String> {
-        let (mut connection, mut texts) = (source.0()?, Texts::default());
+        let (mut connection, mut texts) = (source.connect()?, Texts::default());
         let hello = connection(HELLO).map_err(|why| format!("gets `hello 1`, and {why}"))?;
         let hello = Hello::read(&hello, &mut texts)?;
         // A replay of another history could set a node's clock ahead of its next event.

@@ -4,6 +4,8 @@
 //! groups first and then single items, most distracting first. A change is kept if the run still
 //! violates the same requirement.
 
+use std::time::Instant;
+
 use crate::semantics::{ByzantineStrategy, FaultEvent, MidStepCrash};
 use quorate_kernel::{ProcessSet, RequirementClass};
 
@@ -29,6 +31,8 @@ pub struct CounterexampleMinimiser<'a> {
     /// progress and the final search for an early end may exceed it. A time budget would make the
     /// result machine-dependent.
     events_max: u64,
+    /// The time at which it stops in any case, because the user's budget is spent.
+    until: Option<Instant>,
     /// The maximum number of permanently faulty processes: the model's `faulty_max`, or the
     /// original run's number if that is larger.
     failing_max: usize,
@@ -51,13 +55,31 @@ impl<'a> CounterexampleMinimiser<'a> {
         let (longest, failing_max) = (EVENTS_MAX, usize::MAX);
         let (tried, events) = (0, 0);
         let admits = &|_: &RunPlan| true;
-        Self { runner, admits, requirement, class, events_max, failing_max, longest, tried, events }
+        let until = None;
+        Self {
+            runner,
+            admits,
+            requirement,
+            class,
+            events_max,
+            until,
+            failing_max,
+            longest,
+            tried,
+            events,
+        }
     }
 
     /// Restricts the minimiser to simplified runs that `admits` accepts as within the system model.
     #[must_use]
     pub fn within(self, admits: &'a dyn Fn(&RunPlan) -> bool) -> Self {
         Self { admits, ..self }
+    }
+
+    /// Lets the minimiser return what it has at this time.
+    #[must_use]
+    pub fn until(self, until: Option<Instant>) -> Self {
+        Self { until, ..self }
     }
 
     /// Simulates `plan`, and returns true if the run still violates the requirement being preserved
@@ -74,7 +96,7 @@ impl<'a> CounterexampleMinimiser<'a> {
     }
 
     fn budget_spent(&self) -> bool {
-        self.events >= self.events_max
+        self.events >= self.events_max || self.until.is_some_and(|until| Instant::now() >= until)
     }
 
     /// Returns the simplest variant of `plan`, the description of a failing run, that was found to
@@ -405,7 +427,7 @@ mod tests {
             plan
         }
 
-        fn tested(&self, _: &RunPlan, candidates: u64) -> u64 {
+        fn tested(&self, _: &RunPlan, candidates: u64, _: Option<Instant>) -> u64 {
             candidates
         }
 
@@ -438,7 +460,7 @@ mod tests {
             RunPlan { end_time: u64::MAX / 2, ..TwoCrashesStubRunner { faulty_max: 2 }.plan(seed) }
         }
 
-        fn tested(&self, _: &RunPlan, candidates: u64) -> u64 {
+        fn tested(&self, _: &RunPlan, candidates: u64, _: Option<Instant>) -> u64 {
             candidates
         }
 

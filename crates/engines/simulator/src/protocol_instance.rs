@@ -319,7 +319,7 @@ impl<P: Protocol, D: Workload<P>> SimulationRunner for ProtocolInstance<P, D> {
     }
 
     fn run(&self, plan: &RunPlan, events_max: u64) -> CheckedRun {
-        self.run_until(plan, events_max, None)
+        self.run_until(plan, events_max, self.until)
     }
 
     fn run_until(&self, plan: &RunPlan, events_max: u64, until: Option<Instant>) -> CheckedRun {
@@ -332,8 +332,10 @@ impl<P: Protocol, D: Workload<P>> SimulationRunner for ProtocolInstance<P, D> {
         self.check(&self.with_setup(plan, |setup| fingerprinted(setup, plan)))
     }
 
-    fn tested(&self, plan: &RunPlan, candidates: u64) -> u64 {
-        self.with_setup(plan, |setup| tested_in(setup, plan, &self.requirements, candidates))
+    fn tested(&self, plan: &RunPlan, candidates: u64, until: Option<Instant>) -> u64 {
+        self.with_setup(plan, |setup| {
+            tested_in(RunSetup { until, ..setup }, plan, &self.requirements, candidates)
+        })
     }
 
     fn message_outcomes(&self, plan: &RunPlan) -> BTreeMap<MessageId, MessageOutcome> {

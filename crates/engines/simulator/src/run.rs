@@ -84,10 +84,15 @@ pub(crate) fn tested_in<P: Protocol>(
     let names = (simulation.setup.group, P::domain(simulation.setup.config));
     let outputs = outputs_to_try(samples.outputs.into_iter(), names);
     let last = std::iter::once(&simulation.observations);
-    last.chain(samples.observations.iter().rev()).fold(0, |found, observations| {
-        found
-            | tested_requirements(requirements, candidates & !found, (observations, &end), &outputs)
-    })
+    let mut found = 0;
+    for observations in last.chain(samples.observations.iter().rev()) {
+        found |=
+            tested_requirements(requirements, candidates & !found, (observations, &end), &outputs);
+        if simulation.setup.until.is_some_and(|until| Instant::now() >= until) {
+            break;
+        }
+    }
+    found
 }
 
 /// The outcome of a simulated run, with the requirements that it violated.
@@ -151,8 +156,8 @@ pub trait SimulationRunner: Sync {
     fn fingerprinted(&self, plan: &RunPlan) -> CheckedRun;
 
     /// Simulates a run and returns the requirements in the bit set `candidates` that it exercises.
-    /// The others hold only vacuously in it.
-    fn tested(&self, plan: &RunPlan, candidates: u64) -> u64;
+    /// The others hold only vacuously in it, unless the time `until` has ended the test.
+    fn tested(&self, plan: &RunPlan, candidates: u64, until: Option<Instant>) -> u64;
 
     /// Simulates a run and returns the fate of every message: its delay, or that it was duplicated,
     /// lost or omitted.

@@ -38,6 +38,7 @@ use crate::run_bounds::BoundedEventCounts;
 use crate::run_outcome::{RunOutcome, SimulatedRun, VacuitySamples};
 use crate::run_setup::RunSetup;
 use crate::trace_recorder::TraceRecorder;
+use crate::watchdog;
 
 /// The default limit on the number of events in a run.
 pub const EVENTS_MAX: u64 = 20_000_000;
@@ -49,7 +50,7 @@ pub const NEVER: u64 = 1 << 40;
 const LIMIT_CHECK_INTERVAL: u64 = 1 << 10;
 
 /// A shorter run than that is finished after its deadline, unless that takes longer than this.
-const GRACE: Duration = Duration::from_secs(1);
+const GRACE: Duration = watchdog::GRACE.checked_div(2).unwrap();
 
 /// The number of events between checks of that grace.
 const GRACE_CHECK_INTERVAL: u64 = 16;
@@ -410,6 +411,7 @@ impl<'a, P: Protocol> Simulation<'a, P> {
         mut event: HandlerEvent<P>,
         effects: &mut Effects<P>,
     ) {
+        watchdog::leave_if_given_up();
         if !self.traitors.is_empty() && self.is_idle_traitor(who) {
             return;
         }

@@ -1,4 +1,5 @@
-//! Notices a call of a protocol's own code that does not return.
+//! Gives up work that overruns its budget, or in which a call of a protocol's own code does not
+//! return.
 //!
 //! Each thread of the watched work publishes the call that it is in, and the thread that asked for
 //! the work polls them. It counts polls instead of reading a clock, so time in which the program
@@ -11,12 +12,12 @@ use std::sync::atomic::{AtomicBool, AtomicU32};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use quorate_kernel::any::{AnyData, Call};
 use quorate_kernel::{Message, Style, Term};
 
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How long one call may take.
 const CALL_MAX: Duration = Duration::from_secs(10);
@@ -24,11 +25,57 @@ const CALL_MAX: Duration = Duration::from_secs(10);
 /// How long one call may take once the budget is spent.
 const OVERDUE_CALL_MAX: Duration = Duration::from_millis(1500);
 
+/// The time that work gets after its deadline to come to an end. A build for development is about
+/// ten times slower.
+pub const GRACE: Duration = Duration::from_millis(if cfg!(debug_assertions) { 2_000 } else { 200 });
+
+/// Whether any work of this process was ever given up, which is seldom.
+static WAS_ANY_GIVEN_UP: AtomicBool = AtomicBool::new(false);
+
 /// The stack of the watched work, which is no smaller than that of a main thread.
 const STACK_BYTES: usize = 64 << 20;
 
 thread_local! {
     static WORKER: OnceCell<Arc<Worker>> = const { OnceCell::new() };
+}
+
+/// Something of which work may use only so much.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Resource {
+    /// Time on the clock.
+    Time,
+    /// Resident memory.
+    Memory,
+}
+
+impl Resource {
+    /// Returns how long a call must have run to be the cause of an overrun.
+    fn blamed_after(self) -> Duration {
+        match self {
+            Self::Time => Duration::from_millis(250).max(GRACE / 2),
+            Self::Memory => Duration::from_millis(50),
+        }
+    }
+}
+
+/// How work stands with its budget.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Allowance {
+    /// Some of the budget is left.
+    Left,
+    /// The budget is spent, so the work should be ending by itself.
+    Spent,
+    /// The work has not ended by itself.
+    Overrun(Resource),
+}
+
+/// Why work was given up.
+#[derive(Clone, Debug)]
+pub enum GivenUp {
+    /// A call has not returned.
+    Stuck(Stuck),
+    /// It has overrun its budget, and no single call is the cause.
+    Overrun(Resource),
 }
 
 /// A call that has not returned in time.
@@ -141,24 +188,41 @@ pub fn announce(call: Call, work: &mut dyn FnMut()) {
     });
 }
 
+/// Ends the current thread if its work was given up, which frees its memory. A loop calls this if
+/// it may run for long, and has no partial result to return.
+#[inline]
+pub fn leave_if_given_up() {
+    #[cold]
+    fn look() {
+        if Watchdog::current().is_some_and(|watchdog| watchdog.has_given_up.load(Relaxed)) {
+            // Nobody waits for the thread any more, and this unwinds without a message.
+            std::panic::resume_unwind(Box::new(()));
+        }
+    }
+
+    if WAS_ANY_GIVEN_UP.load(Relaxed) {
+        look();
+    }
+}
+
 /// Does `work` on a new thread, and watches the calls that it [announces](announce) there and in
 /// [`run_in_parallel`](crate::run_in_parallel). On WebAssembly it only does the work.
 ///
 /// # Errors
-/// A call that has taken 10 s, or 1.5 s if the work `is_overdue` after the time so far. A thread
-/// cannot be killed, so that one runs until the program ends. The other threads of the work sleep
-/// from their next call on.
+/// If the work overruns its `allowance`, or a call has taken 10 s, or 1.5 s once the budget is
+/// spent. A thread cannot be killed. So the threads of the work go on until they
+/// [leave](leave_if_given_up) or end, or sleep from their next call on.
 ///
 /// # Panics
 /// If `work` panics, or no thread can be started.
 pub fn watch<T: Send + 'static>(
-    is_overdue: impl Fn(Duration) -> bool,
+    allowance: impl Fn() -> Allowance,
     work: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, Stuck> {
+) -> Result<T, GivenUp> {
     if cfg!(target_family = "wasm") {
         return Ok(work());
     }
-    let (watchdog, start) = (Arc::<Watchdog>::default(), Instant::now());
+    let watchdog = Arc::<Watchdog>::default();
     let (shared, (alive, ended)) = (Arc::clone(&watchdog), mpsc::channel::<()>());
     let watched = move || {
         let _alive = alive;
@@ -168,10 +232,18 @@ pub fn watch<T: Send + 'static>(
     let thread = thread::Builder::new().stack_size(STACK_BYTES).spawn(watched);
     let thread = thread.expect("a thread can be started");
     while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-        let is_overdue = is_overdue(start.elapsed());
-        if let Some(stuck) = watchdog.poll(if is_overdue { OVERDUE_CALL_MAX } else { CALL_MAX }) {
+        let given_up = match allowance() {
+            Allowance::Left => watchdog.poll(CALL_MAX).map(GivenUp::Stuck),
+            Allowance::Spent => watchdog.poll(OVERDUE_CALL_MAX).map(GivenUp::Stuck),
+            Allowance::Overrun(resource) => {
+                let stuck = watchdog.poll(resource.blamed_after());
+                Some(stuck.map_or(GivenUp::Overrun(resource), GivenUp::Stuck))
+            }
+        };
+        if let Some(why) = given_up {
             watchdog.has_given_up.store(true, Relaxed);
-            return Err(stuck);
+            WAS_ANY_GIVEN_UP.store(true, Relaxed);
+            return Err(why);
         }
     }
     Ok(thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))

@@ -2,8 +2,9 @@
 
 use clap::{Parser, Subcommand};
 
-use crate::commands::{AskArgs, ReplayArgs};
+use crate::commands::AskArgs;
 use crate::course;
+use crate::replay::ReplayArgs;
 
 /// Quorate is a model checker for consensus protocols and distributed designs
 ///

@@ -1,22 +1,19 @@
-//! The commands that ask a question: `run`, `check`, `sweep` and `replay`.
+//! The commands that ask a question: `run`, `check` and `sweep`.
 
-use std::path::PathBuf;
+use std::path::Path;
 
 use clap::Args;
-use quorate::verdict::Note;
-use quorate::{Adapter, Catalogue, Method, Question, Verdict};
+use quorate::internal::Resources;
+use quorate::{Adapter, Catalogue, Method, Question};
 use quorate_terminal::command_error::exit;
-use quorate_terminal::file_io::check_outputs;
 use quorate_terminal::output::OutputArgs;
-use quorate_terminal::text::quoted;
 
 use crate::failure::Failure;
 use crate::interpreter::{Noted, Protocols, without_notes};
-use crate::progress;
 use crate::question_args::QuestionArgs;
 use crate::report::Answer;
-use crate::siblings::is_python;
-use crate::trace_files::{check_files, holds_lines, read_trace, unfit};
+use crate::trace_files::{check_files, holds_lines};
+use crate::{limits, progress};
 
 #[derive(Args, Debug)]
 pub(crate) struct AskArgs {
@@ -26,65 +23,31 @@ pub(crate) struct AskArgs {
     ///
     /// It takes the place of the protocol. docs/how-to/write-an-adapter.md shows how to write an
     /// adapter.
-    #[arg(long, value_name = "COMMAND", help_heading = "What to check", value_parser = adapter)]
-    node: Option<Adapter>,
+    #[arg(long, value_name = "COMMAND", help_heading = "What to check", value_parser = node_command)]
+    node: Option<NodeCommand>,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
 }
 
-/// The options of the `replay` command, which repeats a saved run.
-#[derive(Args, Debug)]
-pub(crate) struct ReplayArgs {
-    /// A trace that `--trace` wrote
-    pub(crate) file: PathBuf,
-    /// The protocol in Python [default: the file that the trace names]
-    #[arg(value_name = "FILE.py")]
-    pub(crate) python: Option<String>,
-    /// The adapter of a library, also of another version than the trace has
-    #[arg(long, value_name = "COMMAND", conflicts_with = "python", value_parser = adapter)]
-    node: Option<Adapter>,
-    #[command(flatten)]
-    pub(crate) output: OutputArgs,
+/// The command that starts the adapter of a library.
+#[derive(Clone, Debug)]
+pub(crate) struct NodeCommand {
+    pub(crate) words: Vec<String>,
 }
 
-/// Splits a command into words, as a shell does.
-fn adapter(command: &str) -> Result<Adapter, &'static str> {
-    let words = shlex::split(command).filter(|words| !words.is_empty());
-    words.map(Adapter::command).ok_or("name a program, and close all quotes")
-}
-
-impl AskArgs {
-    fn ask(&self, protocols: &mut Protocols<'_>, question: &Question) -> Noted {
-        if self.node.is_none() && self.output.trace.as_deref().is_some_and(holds_lines) {
-            return Err(Failure::usage(
-                "only the run of a library can be saved as .lines: add --node, or end the name of \
-                 the trace in .jsonl",
-            ));
-        }
-
-        shown(question, &self.output, || match &self.node {
-            Some(adapter) => without_notes(adapter.ask(question)),
-            None => protocols.ask(question),
-        })
+impl NodeCommand {
+    /// Returns the files that the command names, also as in `--config=FILE`.
+    pub(crate) fn files(&self) -> impl Iterator<Item = &Path> {
+        let values = self.words.iter().filter_map(|word| Some(word.split_once('=')?.1));
+        let names = self.words.iter().map(String::as_str).chain(values);
+        names.map(Path::new).filter(|path| path.is_file())
     }
 }
 
-/// Asks a question, once it is clear that its answer can be shown and overwrites no input.
-pub(crate) fn answer(
-    catalogue: &Catalogue,
-    question: &Question,
-    output: &OutputArgs,
-) -> Result<Verdict, Failure> {
-    shown(question, output, || Ok(quorate::ask(catalogue, question)?))
-}
-
-fn shown<T>(
-    question: &Question,
-    output: &OutputArgs,
-    ask: impl FnOnce() -> Result<T, Failure>,
-) -> Result<T, Failure> {
-    check_files(question, output)?;
-    progress::shown(output.quiet, ask)
+/// Splits a command into words, as a shell does.
+pub(crate) fn node_command(command: &str) -> Result<NodeCommand, &'static str> {
+    let words = shlex::split(command).filter(|words| !words.is_empty());
+    words.map(|words| NodeCommand { words }).ok_or("name a program, and close all quotes")
 }
 
 pub(crate) fn ask(
@@ -92,38 +55,73 @@ pub(crate) fn ask(
     method: Method,
     args: &AskArgs,
 ) -> Result<u8, Failure> {
-    let question = args.question.question(&protocols.catalogue, method)?;
+    // The budget counts from here, although a scenario may be the first to state it.
+    let started = args.question.start_budget()?;
+    let read = || args.question.question(&protocols.catalogue, method);
+    let question = limits::within(&started, "the question was not read", read)?;
+    let question = Question { started: Some(started), ..question };
+
+    if args.node.is_none() && args.output.trace.as_deref().is_some_and(holds_lines) {
+        return Err(Failure::usage(
+            "only the run of a library can be saved as .lines: add --node, or end the name of the \
+             trace in .jsonl",
+        ));
+    }
     if method != Method::Run && !question.is_about_all_sizes() {
         progress::stop_on_signal(question.files.checkpoint.is_some())?;
     }
-    let (verdict, notes) = args.ask(&mut protocols, &question)?;
-    let mut answer = Answer::new(&verdict);
-    answer.notes = notes;
-    answer.present(&args.output)
+
+    let inputs = Vec::from_iter(args.node.iter().flat_map(NodeCommand::files));
+    answer(question, &args.output, &inputs, |question| match &args.node {
+        Some(node) => without_notes(Adapter::command(&node.words).ask(question)),
+        None => protocols.ask(question),
+    })
 }
 
-pub(crate) fn replay(mut protocols: Protocols<'_>, args: &ReplayArgs) -> Result<u8, Failure> {
-    check_outputs(&args.output, &[&args.file])?;
-    if let Some(other) = args.python.as_ref().filter(|file| !is_python(file)) {
-        return Err(Failure::usage(format!("replay takes one trace, and {other} is no FILE.py")));
-    }
-    let trace = read_trace(&args.file)?;
-    let name = &trace.header.protocol;
-    let replayed = match &args.node {
-        Some(adapter) => without_notes(adapter.replay(&trace)),
-        None => match protocols.load(args.python.as_ref().unwrap_or(name), name)? {
-            Some(python) => python.replay(&protocols.catalogue, &trace),
-            None => without_notes(quorate::replay(&protocols.catalogue, &trace)),
-        },
-    };
-    let (verdict, notes) = replayed.map_err(|why| unfit(&args.file, why))?;
+/// Answers a question about a protocol of the catalogue, and returns the exit code.
+pub(crate) fn answer_from(
+    catalogue: &Catalogue,
+    question: Question,
+    output: &OutputArgs,
+) -> Result<u8, Failure> {
+    answer(question, output, &[], |question| without_notes(quorate::ask(catalogue, question)))
+}
+
+/// Asks a question, once it is clear that its answer overwrites no input, and shows that answer.
+/// Returns the exit code.
+pub(crate) fn answer(
+    mut question: Question,
+    output: &OutputArgs,
+    inputs: &[&Path],
+    ask: impl FnOnce(&Question) -> Noted,
+) -> Result<u8, Failure> {
+    let resources = question.start();
+    check_files(&question, output, inputs)?;
+    let work = || progress::shown(output.quiet, || ask(&question));
+    let (verdict, notes) = limits::within(&resources, "the work has not ended", work)?;
+
     let mut answer = Answer::new(&verdict);
     answer.notes = notes;
-    if let Some(command) = &verdict.asked.question.node {
-        let file = quoted(&args.file.to_string_lossy());
-        answer.reproduce = format!("quorate replay {file} --node {}", quoted(command));
-    }
-    // A run that has only followed the trace is a new one, with the exit code of its verdict.
-    let is_new = verdict.notes.iter().any(|note| matches!(note, Note::Followed { .. }));
-    answer.present(&args.output).map(|code| if is_new { code } else { exit::AS_EXPECTED })
+    let wants_files = [&output.svg, &output.html, &output.trace, &question.files.plot];
+    present(&answer, output, wants_files.iter().any(|file| file.is_some()), &resources)
+}
+
+/// Shows an answer. If its run is too long to be drawn within the budget, it shows only the verdict.
+fn present(
+    answer: &Answer<'_>,
+    output: &OutputArgs,
+    wants_files: bool,
+    resources: &Resources,
+) -> Result<u8, Failure> {
+    let only_verdict = |resource| {
+        let shown = answer.brief(output.format).present();
+        let code = shown.unwrap_or(exit::FILE);
+        if wants_files {
+            let unfinished = limits::report("no file was written", resource);
+            return if code == exit::AS_EXPECTED { unfinished } else { code };
+        }
+        limits::report("the run was not drawn", resource);
+        code
+    };
+    limits::within_or(resources, only_verdict, || answer.render(output))?.present()
 }

@@ -1,10 +1,11 @@
 //! `quorate new`: writes a small file in Python that `check` accepts as it is.
 
-use std::fs::{self, File};
+use std::fs;
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use quorate_files::NewFile;
 use quorate_terminal::command_error::exit;
 use quorate_terminal::output::print;
 use quorate_terminal::text::quoted;
@@ -41,7 +42,7 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, Failure> {
     }
     let file = match args.file.extension() {
         None => args.file.with_extension("py"),
-        Some(ending) if ending == "py" => args.file.clone(),
+        Some(ending) if ending.eq_ignore_ascii_case("py") => args.file.clone(),
         Some(_) if args.adapter => {
             return Err(Failure::usage(
                 "`new` writes Python, so the name must end in .py. The kits for Rust, Go, C and \
@@ -94,7 +95,10 @@ pub(crate) fn new(args: &NewArgs) -> Result<u8, Failure> {
 }
 
 fn create(file: &Path, text: &str) -> Result<(), Failure> {
-    let written = File::create_new(file).and_then(|mut new| new.write_all(text.as_bytes()));
+    let written = NewFile::create(file).and_then(|mut new| {
+        new.write_all(text.as_bytes())?;
+        new.commit_new()
+    });
     written.map_err(|error| match error.kind() {
         ErrorKind::AlreadyExists => {
             Failure::file(format!("{} exists already: take another name", file.display()))

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use quorate::Catalogue;
 use quorate_course::vocabulary::Name;
+use quorate_files::has_ending;
 use quorate_terminal::text::quoted;
 
 use crate::failure::Failure;
@@ -12,7 +13,7 @@ use crate::failure::Failure;
 const LIBRARIES: [&str; 6] = ["etcd", "etcd-raft", "raft-rs", "omnipaxos", "pysyncobj", "cowsql"];
 
 pub(crate) fn is_history(file: &str) -> bool {
-    file.ends_with(".jsonl") || file.ends_with(".edn")
+    has_ending(file, ".jsonl") || has_ending(file, ".edn")
 }
 
 /// Refuses a file that a question cannot be about, a file whose `.py` was left out, and the name
@@ -21,7 +22,7 @@ pub(crate) fn is_history(file: &str) -> bool {
 /// # Errors
 /// If the word is one of those. The error names the commands that take the file.
 pub(crate) fn refuse_other_file(catalogue: &Catalogue, word: &str) -> Result<(), Failure> {
-    if [".tla", ".cfg", ".pml", ".qnt", ".als"].iter().any(|ending| word.ends_with(ending)) {
+    if [".tla", ".cfg", ".pml", ".qnt", ".als"].iter().any(|ending| has_ending(word, ending)) {
         return Err(Failure::usage(format!(
             "{word} is for another model checker. Quorate checks designs in Python, and its book \
              has a page for users of TLA+. Try\n  quorate new --design my_design.py"
@@ -54,7 +55,7 @@ pub(crate) fn refuse_other_file(catalogue: &Catalogue, word: &str) -> Result<(),
 
 /// Returns the commands that take a name or a file, each on a line of its own.
 pub(crate) fn commands_for(catalogue: &Catalogue, word: &str) -> Option<String> {
-    let commands = match word.rsplit_once('.').map(|(_, ending)| ending) {
+    let commands = match word.to_lowercase().rsplit_once('.').map(|(_, ending)| ending) {
         Some("py" | "toml") => vec![format!("check {}", quoted(word))],
         Some("jsonl" | "edn") => {
             ["judge", "replay"].map(|command| format!("{command} {}", quoted(word))).into()

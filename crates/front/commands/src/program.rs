@@ -18,7 +18,7 @@ use crate::course;
 use crate::failure::Failure;
 use crate::interpreter::{Interpreter, Protocols};
 use crate::tour::tour;
-use crate::{commands, completion, harden, help, new, prove, siblings, synonyms};
+use crate::{commands, completion, harden, help, new, prove, replay, siblings, synonyms};
 
 /// The type of `quorate_cluster::run`, which runs the command `up` over a catalogue.
 pub type ClusterCommands = fn(&Catalogue) -> Result<u8, CommandError>;
@@ -193,7 +193,7 @@ fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
         Some(Command::Advise(args)) => course::advise(catalogue, &args),
         Some(Command::Explain(args)) => {
             let name = args.word.join(" ");
-            protocols.load(&name, &name)?;
+            protocols.load(&name, &name, None)?;
             course::explain(&protocols.catalogue, &args)
         }
         Some(Command::Errata(args)) => course::errata::command(catalogue, &args),
@@ -205,7 +205,7 @@ fn dispatch(mut protocols: Protocols<'_>, cli: Cli) -> Result<u8, Failure> {
         Some(Command::Run(args)) => commands::ask(protocols, Method::Run, &args),
         Some(Command::Check(args)) => commands::ask(protocols, Method::Check, &args),
         Some(Command::Sweep(args)) => commands::ask(protocols, Method::Sweep, &args),
-        Some(Command::Replay(args)) => commands::replay(protocols, &args),
+        Some(Command::Replay(args)) => replay::replay(protocols, &args),
         Some(Command::Prove(args)) => prove::prove(protocols, &args),
         Some(Command::Harden(args)) => harden::harden(catalogue, &args),
         Some(Command::Docs(docs)) => Ok(docs.run(help::command(catalogue))?),

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressStyle};
 use quorate::Progress;
 use quorate_terminal::command_error::exit;
+use quorate_terminal::text::printable;
 
 use crate::failure::Failure;
 
@@ -88,9 +89,14 @@ pub(crate) fn shown<T>(quiet: bool, work: impl FnOnce() -> T) -> T {
         });
         work()
     });
+    clear();
+    done
+}
+
+/// Erases the progress from a terminal.
+pub(crate) fn clear() {
     let Screen { bar, .. } = std::mem::replace(&mut *screen(), Screen::EMPTY);
     bar.iter().for_each(ProgressBar::finish_and_clear);
-    done
 }
 
 fn style(template: &str) -> ProgressStyle {
@@ -102,7 +108,7 @@ fn show(progress: Progress) -> ControlFlow<()> {
     match (&progress, &screen.bar) {
         (Progress::Waiting { .. }, _) => _ = writeln!(std::io::stderr(), "{progress}"),
         (Progress::Verdict(_), _) => {
-            let line = progress.to_string();
+            let line = printable(&progress.to_string()).into_owned();
             screen.is_verdict_shown &= line == screen.verdict;
             screen.verdict = line;
             screen.show_verdict();
@@ -114,7 +120,7 @@ fn show(progress: Progress) -> ControlFlow<()> {
         }
         (_, Some(bar)) => {
             bar.set_style(style(TEXT));
-            bar.set_message(progress.to_string());
+            bar.set_message(printable(&progress.to_string()).into_owned());
         }
         (_, None) => {}
     }

@@ -5,6 +5,7 @@ use std::io::Write;
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
+use quorate::internal::Resources;
 use quorate::question::{Arity, FLAG_GROUPS, FlagGroup, HAS_HOSTS, KEYS, Key, Section};
 use quorate::{Catalogue, Method, Question};
 use quorate_course::chapter::Chapter;
@@ -29,6 +30,12 @@ pub(crate) struct QuestionArgs {
 }
 
 impl QuestionArgs {
+    /// Lets the budget that the options give begin to run.
+    pub(crate) fn start_budget(&self) -> Result<Resources, Failure> {
+        let limits = self.entries.iter().filter(|(key, _)| ["budget", "memory"].contains(&&**key));
+        Ok(Question::default().read(limits.cloned())?.start())
+    }
+
     pub(crate) fn question(
         &self,
         catalogue: &Catalogue,
@@ -120,8 +127,6 @@ fn option(key: &'static Key) -> Arg {
         "protect" => arg.value_parser(ShellCompletionParser::codes()),
         "inputs" => arg.allow_hyphen_values(true),
         "merge" => arg.num_args(1..),
-        // The former `--resume` is read as this option, and usually stands beside it.
-        "checkpoint" => arg.value_hint(clap::ValueHint::FilePath).overrides_with(key.name),
         _ if key.section == Section::Files => arg.value_hint(clap::ValueHint::FilePath),
         _ if (key.choices)().is_empty() => arg,
         _ => arg.value_parser(ShellCompletionParser(key.choices)),

@@ -4,6 +4,7 @@
 //! one meaning is replaced. For any other, the error names the commands that may be meant.
 
 use std::ffi::OsString;
+use std::path::Path;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{ArgMatches, Command};
@@ -89,15 +90,6 @@ const GUESSES: &[(&str, Meaning)] = &[
     ("--async --asynchronous", Same("--timing asynchronous")),
     ("--sync --synchronous", Same("--timing synchronous")),
     ("--byzantine", Same("--faults byzantine")),
-    ("--no-duplicates", Same("--assume no-duplicates")),
-    ("--requests-first", Same("--assume requests-first")),
-    ("--crash-stop", Same("--assume crash-stop")),
-    ("--reorder", Same("--allow reorder")),
-    ("--optional-requests", Same("--allow optional-requests")),
-    ("--queue-self-messages", Same("--allow queue-self-messages")),
-    ("--lossy-disks", Same("--allow lossy-disks")),
-    ("--adversarial-coins", Same("--allow adversarial-coins")),
-    ("--untimed", Same("--allow untimed")),
     ("--resume --continue", Same("--checkpoint")),
     (
         "--nodes --processes --procs --replicas --servers --generals --acceptors --size --n -N",
@@ -267,6 +259,9 @@ pub(crate) fn parse(
     loop {
         let error = match command.try_get_matches_from_mut(&args) {
             Ok(matches) => {
+                if replaced.iter().any(|(_, real)| real == "--checkpoint") {
+                    check_resumable(&matches)?;
+                }
                 let said = replaced.iter().filter(|(_, real)| !real.is_empty());
                 let line = |(word, real): &(String, String)| {
                     format!("{}: `{word}` is read as `{real}`{}.\n", name(), unit_of(real, &args))
@@ -341,6 +336,20 @@ pub(crate) fn parse(
                 exit_with_tip(error, &word, tip)
             }
         }
+    }
+}
+
+/// Refuses to resume from a file that does not exist, for which `--checkpoint` would begin anew.
+fn check_resumable(matches: &ArgMatches) -> Result<(), Failure> {
+    let given = |option| matches.subcommand()?.1.try_get_one::<String>(option).ok()?;
+    // Each host has a file of its own.
+    match given("checkpoint") {
+        Some(file) if given("hosts").is_none() && !Path::new(file).exists() => {
+            Err(Failure::file(format!(
+                "{file} does not exist: to begin a search that is saved there, take --checkpoint"
+            )))
+        }
+        _ => Ok(()),
     }
 }
 

@@ -98,7 +98,7 @@ impl StyledLine {
                 out.push('m');
                 ink = wanted;
             }
-            out.push(mark);
+            out.push(quorate_trace::text::printable_mark(mark));
         }
         if ink != TextStyle::Plain {
             out.push_str("\x1b[0m");

@@ -10,7 +10,7 @@ use quorate_trace::drawing::{CODE, Figure, Span};
 
 use crate::svg_writer::escape;
 use crate::trace_index::TraceIndex;
-use crate::{describe, svg, text_fit};
+use crate::{describe, svg};
 
 /// The name of the [`Figure::Text`] that says where the handlers of a process wait after a step,
 /// and which variables they keep. It lasts until the next such figure, or until a crash.
@@ -113,7 +113,7 @@ fn data(trace: &Trace, words: &[String]) -> String {
             '<' | '>' | '&' | '\u{2028}' | '\u{2029}' => {
                 out.push_str(&format!("\\u{:04x}", u32::from(mark)));
             }
-            mark => out.push(text_fit::sanitise(mark)),
+            mark => out.push(quorate_trace::text::printable_mark(mark)),
         }
     }
     out

@@ -4,7 +4,9 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::text_fit::{longest, sanitise};
+use quorate_trace::text::printable_mark;
+
+use crate::text_fit::longest;
 
 /// The width in pixels of one character in the 12-pixel monospace font of the labels.
 const CHAR_WIDTH: i32 = 7;
@@ -151,7 +153,7 @@ pub(crate) fn escape(text: &str) -> String {
             '&' => out.push_str("&amp;"),
             '"' => out.push_str("&quot;"),
             '\'' => out.push_str("&#39;"),
-            mark => out.push(sanitise(mark)),
+            mark => out.push(printable_mark(mark)),
         }
     }
     out

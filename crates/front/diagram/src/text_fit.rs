@@ -3,6 +3,8 @@
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
+use quorate_trace::text::printable_mark;
+
 /// Wraps `text` into lines of at most `width` characters, breaking at spaces where possible. A
 /// `width` below 8 is treated as 8.
 pub(crate) fn wrap(text: &str, width: usize) -> Vec<String> {
@@ -39,7 +41,7 @@ pub(crate) fn longest(lines: &[String]) -> usize {
 
 /// Sanitises `text` and replaces all whitespace by spaces, for line-oriented formats.
 pub(crate) fn one_line(text: &str) -> String {
-    let mark = |mark: char| if mark.is_whitespace() { ' ' } else { sanitise(mark) };
+    let mark = |mark: char| if mark.is_whitespace() { ' ' } else { printable_mark(mark) };
     text.chars().map(mark).collect()
 }
 
@@ -51,16 +53,4 @@ pub(crate) fn truncate(text: &str, width: usize) -> String {
     let mut short: String = text.chars().take(width.saturating_sub(1)).collect();
     short.push('…');
     short
-}
-
-/// Replaces control characters (except newline and tab), bidirectional controls and characters that
-/// XML forbids with U+FFFD.
-pub(crate) fn sanitise(mark: char) -> char {
-    match mark {
-        '\n' | '\t' => mark,
-        '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => '\u{fffd}',
-        '\u{fffe}' | '\u{ffff}' => '\u{fffd}',
-        mark if mark.is_control() => '\u{fffd}',
-        mark => mark,
-    }
 }

@@ -5,12 +5,14 @@
 
 mod details;
 pub mod failure;
+pub mod saved_run;
 mod short;
 mod sizes_plot;
 mod sweep;
 pub mod trace_files;
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use quorate::capabilities::Origin;
 use quorate::question::{Expect, Keyword as _};
@@ -19,14 +21,15 @@ use quorate::{Fault, Method, Outcome, ProcessSummary, Question, Run, Verdict};
 use quorate_diagram::{ShownPredicate, TextOptions};
 use quorate_kernel::{Process, RequirementClass};
 use quorate_terminal::command_error::exit;
+use quorate_terminal::file_io::write;
 use quorate_terminal::output::{OutputArgs, OutputFormat, colour, coloured, print};
-use quorate_terminal::text::hanging;
+use quorate_terminal::text::{hanging, printable};
 use quorate_trace::{EventKind, Trace};
 use serde_json::{Value as Json, json};
 
 use crate::failure::Failure;
 use crate::short::{LINES_MAX, ShortVerdict};
-use crate::trace_files::write_outputs;
+use crate::trace_files::outputs;
 
 /// The longest command of a run that is printed without `-v`, in bytes.
 const COMMAND_MAX: usize = 160;
@@ -54,6 +57,26 @@ pub struct Answer<'v> {
     spell: Option<fn(&Question) -> String>,
 }
 
+/// An answer that is ready to be written and printed.
+#[derive(Debug)]
+pub struct Rendered {
+    files: Vec<(PathBuf, Vec<u8>)>,
+    text: String,
+    exit_code: u8,
+}
+
+impl Rendered {
+    /// Writes the files, prints the text, and returns the exit code.
+    ///
+    /// # Errors
+    /// If a file or standard output cannot be written.
+    pub fn present(&self) -> Result<u8, Failure> {
+        self.files.iter().try_for_each(|(path, bytes)| write(path, bytes))?;
+        print(&self.text)?;
+        Ok(self.exit_code)
+    }
+}
+
 impl<'v> Answer<'v> {
     /// Creates an answer that adds nothing to the verdict.
     pub fn new(verdict: &'v Verdict) -> Self {
@@ -77,14 +100,24 @@ impl<'v> Answer<'v> {
     /// # Errors
     /// If a file or standard output cannot be written.
     pub fn present(&self, output: &OutputArgs) -> Result<u8, Failure> {
-        let wrote = write_outputs(self.verdict, output)?;
+        self.render(output)?.present()
+    }
+
+    /// Does the part of [`Self::present`] that takes long for a long run, and changes nothing.
+    ///
+    /// # Errors
+    /// If a file would be too large.
+    pub fn render(&self, output: &OutputArgs) -> Result<Rendered, Failure> {
+        let files = outputs(self.verdict, output)?;
+        let files = Vec::from_iter(files.into_iter().map(|(path, bytes)| (path.to_owned(), bytes)));
+        let wrote = Vec::from_iter(files.iter().map(|(path, _)| path.display().to_string()));
+        let exit_code = exit_code(self.verdict);
         if output.format == OutputFormat::Json {
             let mut json = self.json();
             if !wrote.is_empty() {
                 json["wrote"] = wrote.into();
             }
-            print(&format!("{json}\n"))?;
-            return Ok(exit_code(self.verdict));
+            return Ok(Rendered { files, text: format!("{json}\n"), exit_code });
         }
 
         let wants_run = output.svg.is_some() || output.html.is_some() || output.trace.is_some();
@@ -101,10 +134,20 @@ impl<'v> Answer<'v> {
 
         let mut text = self.text_within(output, colour(), LINES_MAX - on_files.len());
         for line in on_files {
-            text += &format!("{line}\n");
+            text += &format!("{}\n", printable(&line));
         }
-        print(&text)?;
-        Ok(exit_code(self.verdict))
+        Ok(Rendered { files, text, exit_code })
+    }
+
+    /// Returns the verdict alone, without a picture or a file.
+    pub fn brief(&self, format: OutputFormat) -> Rendered {
+        let text = match format {
+            OutputFormat::Json => format!("{}\n", self.json()),
+            OutputFormat::Text => {
+                self.text(&OutputArgs { quiet: true, ..OutputArgs::default() }, colour())
+            }
+        };
+        Rendered { files: Vec::new(), text, exit_code: exit_code(self.verdict) }
     }
 
     /// Returns what `--format json` prints.
@@ -124,6 +167,15 @@ impl<'v> Answer<'v> {
 
     /// Returns the text of the answer, which has at most `lines_max` lines if it is a short one.
     fn text_within(&self, output: &OutputArgs, colour: bool, lines_max: usize) -> String {
+        // The colours of a user's text could not be told from ours, so such an answer has none.
+        let plain = self.compose(output, false, lines_max);
+        match printable(&plain) {
+            shown if colour && shown == plain => self.compose(output, true, lines_max),
+            shown => shown.into_owned(),
+        }
+    }
+
+    fn compose(&self, output: &OutputArgs, colour: bool, lines_max: usize) -> String {
         let verdict = self.verdict;
         let outcome = verdict.leading_outcome();
         let mut head = vec![coloured(outcome.word(), outcome, colour) + &verdict.headline()];

@@ -1,11 +1,12 @@
 //! Reads and writes trace files, and writes diagrams of runs.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
+use quorate::internal::Format;
 use quorate::question::Files;
 use quorate::{Question, Verdict};
+use quorate_files::{has_ending, read_text};
 use quorate_terminal::file_io::{check_output, check_outputs, write};
 use quorate_terminal::output::OutputArgs;
 use quorate_trace::{Event, EventKind, Footer, Header, SCHEMA, Trace, VERSION};
@@ -13,15 +14,21 @@ use quorate_trace::{Event, EventKind, Footer, Header, SCHEMA, Trace, VERSION};
 use crate::failure::Failure;
 use crate::{is_of_library, plot};
 
-/// Checks that the answer to a question can be shown, and overwrites no input.
+/// Checks that the answer to a question can be shown, and overwrites neither its own inputs nor
+/// further `inputs`.
 ///
 /// # Errors
 /// If a file cannot be written or is named twice, or a name of a process is invalid.
-pub fn check_files(question: &Question, output: &OutputArgs) -> Result<(), Failure> {
+pub fn check_files(
+    question: &Question,
+    output: &OutputArgs,
+    inputs: &[&Path],
+) -> Result<(), Failure> {
     let Files { checkpoint, hosts, certificate, smtlib, plot, results, merge } = &question.files;
     let scenario = question.origin.iter().map(|origin| Path::new(&origin.name));
     let read = hosts.iter().chain(merge);
     let mut taken: Vec<&Path> = read.map(PathBuf::as_path).chain(scenario).collect();
+    taken.extend(inputs);
     for path in [checkpoint, certificate, smtlib, plot, results].into_iter().flatten() {
         check_output(path, &taken)?;
         taken.push(path);
@@ -32,66 +39,80 @@ pub fn check_files(question: &Question, output: &OutputArgs) -> Result<(), Failu
 
 /// Returns true if a file is named as one with lines of the line protocol.
 pub fn holds_lines(path: &Path) -> bool {
-    path.extension().is_some_and(|end| end == "lines")
+    has_ending(path, ".lines")
 }
 
-/// Turns the reason why a trace cannot be replayed into an error that names its file.
-pub fn unfit(path: &Path, why: Failure) -> Failure {
-    Failure::file(format!("{}: {}", path.display(), why.0))
-}
-
-/// Writes the pictures, the trace and the plot that are asked for, and returns their names. A
-/// verdict without a violation may have no run to write, and a run may be too long to have a trace.
+/// Writes the pictures, the trace and the plot that are asked for, and returns their names.
 ///
 /// # Errors
 /// If a file cannot be written, or would be too large.
 pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<String>, Failure> {
-    let (question, mut files) = (&verdict.asked.question, Vec::new());
-    files.extend(
-        question.files.plot.iter().filter_map(|path| Some((path, plot(verdict)?.into_bytes()))),
-    );
-    if let Some(run) = &verdict.run {
-        if let (Some(path), Some(trace)) = (&output.svg, &run.trace) {
-            let draw = if is_of_library(verdict) {
-                quorate_diagram::listing_svg
-            } else {
-                quorate_diagram::svg
-            };
-            files.push((path, draw(trace).into_bytes()));
-        }
-        if let (Some(path), Some(trace)) = (&output.html, &run.trace) {
-            files.push((path, quorate_diagram::html(trace).into_bytes()));
-        }
-        if let Some(path) = &output.trace {
-            if path.extension().is_some_and(|end| end == "toml") {
-                let mut question = run.question()?;
-                question.labels.names.clone_from(&run.experiment.names.processes);
-                files.push((path, question.to_toml().into_bytes()));
-            } else if holds_lines(path) && run.trace.is_some() {
-                files.push((path, run.protocol_lines()?.into_bytes()));
-            } else if let Some(trace) = &run.trace {
-                files.push((path, encoded(path, trace)?));
-            }
-        }
-    }
+    let files = outputs(verdict, output)?;
     files.iter().try_for_each(|(path, bytes)| write(path, bytes))?;
     Ok(files.iter().map(|(path, _)| path.display().to_string()).collect())
 }
 
+/// Returns the files that are asked for, with their contents. A verdict without a violation may
+/// have no run to write, and a run may be too long to have a trace.
+pub(crate) fn outputs<'a>(
+    verdict: &'a Verdict,
+    output: &'a OutputArgs,
+) -> Result<Vec<(&'a Path, Vec<u8>)>, Failure> {
+    let mut files = Vec::new();
+    if let Some(path) = &verdict.asked.question.files.plot
+        && let Some(svg) = plot(verdict)
+    {
+        files.push((&**path, svg.into_bytes()));
+    }
+
+    let Some(run) = &verdict.run else { return Ok(files) };
+    if let Some(trace) = &run.trace {
+        files.extend(pictures(trace, is_of_library(verdict), output));
+    }
+    if let Some(path) = output.trace.as_deref() {
+        if has_ending(path, ".toml") {
+            let mut question = run.question()?;
+            question.labels.names.clone_from(&run.experiment.names.processes);
+            files.push((path, question.to_toml().into_bytes()));
+        } else if holds_lines(path) && run.trace.is_some() {
+            files.push((path, run.protocol_lines()?.into_bytes()));
+        } else if let Some(trace) = &run.trace {
+            files.push((path, encoded(path, trace)?));
+        }
+    }
+    Ok(files)
+}
+
+/// Returns the picture and the page of a run, as far as they are asked for.
+pub(crate) fn pictures<'o>(
+    trace: &Trace,
+    is_of_library: bool,
+    output: &'o OutputArgs,
+) -> Vec<(&'o Path, Vec<u8>)> {
+    let draw = if is_of_library { quorate_diagram::listing_svg } else { quorate_diagram::svg };
+    let mut files = Vec::new();
+    files.extend(output.svg.as_deref().map(|path| (path, draw(trace).into())));
+    files.extend(output.html.as_deref().map(|path| (path, quorate_diagram::html(trace).into())));
+    files
+}
+
 /// Encodes a trace in the format that the file's suffix selects.
-fn encoded(path: &Path, trace: &Trace) -> Result<Vec<u8>, Failure> {
-    let name = path.file_name().unwrap_or_default().to_string_lossy();
-    let converted = match &*name {
-        name if name.ends_with(".itf.json") && itf_bytes(trace) > ITF_BYTES_MAX => {
+pub(crate) fn encoded(path: &Path, trace: &Trace) -> Result<Vec<u8>, Failure> {
+    let converted = if has_ending(path, ".itf.json") {
+        if itf_bytes(trace) > ITF_BYTES_MAX {
             return Err(Failure::usage(format!(
-                "{name} would be too large, since ITF repeats all states at each event: end its \
-                 name in .jsonl, or take a shorter run"
+                "{} would be too large, since ITF repeats all states at each event: end its name \
+                 in .jsonl, or take a shorter run",
+                path.file_name().unwrap_or_default().display()
             )));
         }
-        name if name.ends_with(".itf.json") => quorate_diagram::itf(trace),
-        name if name.ends_with(".shiviz") => quorate_diagram::shiviz(trace),
-        name if name.ends_with(".mmd") => quorate_diagram::mermaid(trace),
-        _ => quorate_diagram::json_lines(trace),
+        quorate_diagram::itf(trace)
+    } else if has_ending(path, ".shiviz") {
+        quorate_diagram::shiviz(trace)
+    } else if has_ending(path, ".mmd") {
+        quorate_diagram::mermaid(trace)
+    } else {
+        quorate_diagram::json_lines(trace)
     };
     Ok(converted.into_bytes())
 }
@@ -132,24 +153,6 @@ pub fn read_node_trace(path: &Path) -> Result<Trace, Failure> {
     read_events(path, |index, next_index| index >= next_index)
 }
 
-/// Returns the non-empty lines of a file with their zero-based line numbers.
-fn read_lines(path: &Path) -> Result<Vec<(usize, Vec<u8>)>, Failure> {
-    let name = path.display();
-    let failed = |error| Failure::file(format!("{name} cannot be read: {error}"));
-    let file = std::fs::File::open(path).map_err(failed)?;
-    if file.metadata().is_ok_and(|data| data.len() > TRACE_BYTES_MAX) {
-        return Err(Failure::file(format!("{name} is too large to be a trace")));
-    }
-    let mut all = Vec::new();
-    for (number, line) in BufReader::new(file.take(TRACE_BYTES_MAX)).split(b'\n').enumerate() {
-        let line = line.map_err(failed)?;
-        if !line.trim_ascii().is_empty() {
-            all.push((number, line));
-        }
-    }
-    Ok(all)
-}
-
 /// Reads a trace from a JSON Lines file. `is_valid_index` checks each event's index against the
 /// successor of the previous one.
 fn read_events(path: &Path, is_valid_index: impl Fn(u32, u32) -> bool) -> Result<Trace, Failure> {
@@ -161,28 +164,25 @@ fn read_events(path: &Path, is_valid_index: impl Fn(u32, u32) -> bool) -> Result
         )));
     }
 
-    let lines = read_lines(path)?;
+    let whole = read_text(path, TRACE_BYTES_MAX).map_err(quorate::Error::from)?;
+    let lines =
+        Vec::from_iter(whole.lines().enumerate().filter(|(_, line)| !line.trim().is_empty()));
     let bad = |at: usize, what: String| Failure::file(format!("{name}:{}: {what}", at + 1));
     let Some(((first, text), rest)) = lines.split_first() else {
         return Err(Failure::file(format!("{name} is empty: it is not a trace")));
     };
-    let header: Header = serde_json::from_slice(text)
-        .map_err(|error| bad(*first, format!("this is not the header of a trace: {error}")))?;
-    if header.schema != SCHEMA || header.version != VERSION {
-        let what = format!(
-            "this is {} version {}, and {SCHEMA} version {VERSION} is what can be read",
-            header.schema, header.version
-        );
-        return Err(bad(*first, what));
-    }
+    let no_header = |error| bad(*first, format!("this is not the header of a trace: {error}"));
+    Format::of(text).map_err(no_header)?.check(path, SCHEMA, VERSION)?;
+    let header: Header = serde_json::from_str(text).map_err(no_header)?;
+
     let (last, text) = rest.last().unwrap_or(&lines[0]);
-    let Ok(footer) = serde_json::from_slice::<Footer>(text) else {
+    let Ok(footer) = serde_json::from_str::<Footer>(text) else {
         let what = "the trace is truncated: its last line is not the verdict";
         return Err(bad(*last, what.into()));
     };
     let mut events: Vec<Event> = Vec::new();
     for (at, line) in &rest[..rest.len().saturating_sub(1)] {
-        let event: Event = serde_json::from_slice(line)
+        let event: Event = serde_json::from_str(line)
             .map_err(|error| bad(*at, format!("this is not an event: {error}")))?;
         let next_index = events.last().map_or(0, |last| last.i.saturating_add(1));
         if !is_valid_index(event.i, next_index) {

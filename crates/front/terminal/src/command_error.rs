@@ -2,7 +2,12 @@
 
 use std::fmt::{self, Display};
 
+use quorate_trace::text::printable;
 pub use quorate_trace::text::{closest_match, hint};
+
+/// The most characters of a line of a message, and how many are shown of each end of a longer one.
+const LINE_MAX: usize = 2_000;
+const KEPT_OF_LONG_LINE: usize = 300;
 
 /// The exit codes that scripts rely on.
 pub mod exit {
@@ -67,9 +72,22 @@ impl CommandError {
     }
 }
 
+/// A message may repeat what a user has given, so it is shown without control characters, and
+/// without the middle of a long line.
 impl Display for CommandError {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.text)
+        for line in self.text.split_inclusive('\n') {
+            let mut starts = line.char_indices().map(|(at, _)| at);
+            if line.chars().nth(LINE_MAX).is_some()
+                && let Some(from) = starts.nth(KEPT_OF_LONG_LINE)
+                && let Some(to) = starts.nth_back(KEPT_OF_LONG_LINE)
+            {
+                write!(out, "{}…{}", printable(&line[..from]), printable(&line[to..]))?;
+            } else {
+                out.write_str(&printable(line))?;
+            }
+        }
+        Ok(())
     }
 }
 

@@ -11,6 +11,7 @@ use std::sync::OnceLock;
 
 use crate::command_error::{CommandError, exit};
 use crate::output_queue;
+use crate::text::printable;
 
 /// One of the executables `quorate`, `quorate-test` and `quorate-store`.
 #[derive(Debug, PartialEq, Eq)]
@@ -97,6 +98,17 @@ fn print_error(text: String) {
     }
 }
 
+/// Prints a line of its own to standard error, without control characters.
+pub fn remark(line: &str) {
+    print_error(format!("{}\n", printable(line)));
+}
+
+/// Prints the error that ends a command, and returns its exit code.
+pub fn report_failure(failure: &CommandError) -> u8 {
+    print_error(format!("{}: {failure}\n", name()));
+    failure.code
+}
+
 impl Executable {
     /// Runs `command` as the `main` of this program: prints its failure or panic to standard
     /// error, and returns the exit code.
@@ -120,10 +132,7 @@ impl Executable {
         // After a panic only standard error is used again, so `AssertUnwindSafe` is sound.
         let code = match std::panic::catch_unwind(AssertUnwindSafe(command)) {
             Ok(Ok(code)) => code,
-            Ok(Err(failure)) => {
-                print_error(format!("{}: {failure}\n", name()));
-                failure.code
-            }
+            Ok(Err(failure)) => report_failure(&failure),
             Err(_) => exit::INTERNAL,
         };
         output_queue::finish();

@@ -7,6 +7,7 @@ use clap::{Args, ValueEnum};
 pub use quorate_trace::Outcome as Verdict;
 
 use crate::command_error::CommandError;
+use crate::text::printable;
 
 /// The help heading of the output options.
 pub const HEADING: &str = "Output";
@@ -66,15 +67,40 @@ pub fn colour() -> bool {
         && std::env::var_os("TERM").is_none_or(|term| term != "dumb")
 }
 
-/// Prints to standard output. A closed pipe is not an error.
+/// Returns text in which nothing steers the terminal, except for colours if those are wanted.
+fn with_only_colours(text: &str, colour: bool) -> String {
+    if !colour {
+        return printable(text).into_owned();
+    }
+
+    let mut parts = text.split("\u{1b}[");
+    let mut shown = printable(parts.next().unwrap_or_default()).into_owned();
+    for part in parts {
+        let after_code = part.trim_start_matches(|mark: char| mark.is_ascii_digit() || mark == ';');
+        shown += if after_code.starts_with('m') { "\u{1b}[" } else { "\\u001b[" };
+        shown += &printable(part);
+    }
+    shown
+}
+
+/// Prints to standard output, without the control characters that a user's text may have. A closed
+/// pipe is not an error.
 ///
 /// # Errors
 /// If it cannot be written for another reason.
 pub fn print(text: &str) -> Result<(), CommandError> {
-    match std::io::stdout().lock().write_all(text.as_bytes()) {
+    match std::io::stdout().lock().write_all(with_only_colours(text, colour()).as_bytes()) {
         Err(error) if error.kind() != std::io::ErrorKind::BrokenPipe => {
             Err(CommandError::file(format!("standard output cannot be written: {error}")))
         }
         _ => Ok(()),
     }
+}
+
+#[test]
+fn only_colours_reach_a_terminal() {
+    let text = "\u{1b}[1;31mred\u{1b}[0m \u{1b}[2J\u{1b}]0;title\u{7}\rover\r\n";
+    let rest = " \\u001b[2J\\u001b]0;title\\u0007\\u000dover\r\n";
+    assert_eq!(with_only_colours(text, true), format!("\u{1b}[1;31mred\u{1b}[0m{rest}"));
+    assert_eq!(with_only_colours(text, false), format!("\\u001b[1;31mred\\u001b[0m{rest}"));
 }

@@ -1,5 +1,6 @@
 //! Numbers, times and names as people write them, in questions and in the descriptions of runs.
 
+use alloc::borrow::Cow;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -43,6 +44,40 @@ pub fn quoted(text: &str) -> String {
     } else {
         format!("'{}'", text.replace('\'', "'\\''"))
     }
+}
+
+/// Returns true for a character that would steer a terminal or reorder the text around it, or that
+/// XML forbids. Line feeds and tabs do none of that.
+fn is_unprintable(mark: char) -> bool {
+    match mark {
+        '\n' | '\t' => false,
+        '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' => true,
+        '\u{fffe}' | '\u{ffff}' => true,
+        mark => mark.is_control(),
+    }
+}
+
+/// Returns text that a terminal only shows. Each control character is written as in JSON, such as
+/// `\u001b`, so a JSON text keeps its meaning. The ends of lines and tabs stay.
+pub fn printable(text: &str) -> Cow<'_, str> {
+    if !text.contains(is_unprintable) {
+        return Cow::Borrowed(text);
+    }
+
+    let mut shown = String::new();
+    for (at, mark) in text.char_indices() {
+        if is_unprintable(mark) && !text[at..].starts_with("\r\n") {
+            shown += &format!("\\u{:04x}", u32::from(mark));
+        } else {
+            shown.push(mark);
+        }
+    }
+    Cow::Owned(shown)
+}
+
+/// Returns U+FFFD in place of a control character, for a picture whose text must keep its width.
+pub fn printable_mark(mark: char) -> char {
+    if is_unprintable(mark) { char::REPLACEMENT_CHARACTER } else { mark }
 }
 
 /// The number of ticks per millisecond. A tick is one microsecond of virtual time.

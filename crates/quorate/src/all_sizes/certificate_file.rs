@@ -12,11 +12,10 @@ use quorate_catalogue::Catalogue;
 use serde::{Deserialize, Serialize};
 
 use crate::all_sizes::question::extract;
-use crate::all_sizes::{SCHEMA, Verified};
+use crate::all_sizes::{SCHEMA, VERSION, Verified};
 use crate::experiment::Experiment;
 use crate::question::{Question, Subject};
-
-const VERSION: u32 = 1;
+use crate::stored::Saved;
 
 /// The deepest nesting of a file that is read. Reading and checking it take that much stack.
 const DEPTH_MAX: i32 = 600;
@@ -79,10 +78,6 @@ fn parse(text: &str) -> Result<CertificateFile, String> {
 
     let file = CertificateFile::deserialize(&mut reader).map_err(|error| error.to_string())?;
     reader.end().map_err(|error| error.to_string())?;
-
-    if file.schema != SCHEMA || file.version != VERSION {
-        return Err(format!("{SCHEMA} version {VERSION} is what can be read"));
-    }
     Ok(file)
 }
 
@@ -91,7 +86,7 @@ fn parse(text: &str) -> Result<CertificateFile, String> {
 /// The refutations prove a theorem only about the certificate's automaton. So if the catalogue has
 /// the protocol, the automaton is read off its code again and must be the same. Otherwise the
 /// result names no code.
-pub(super) fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Verified, String> {
+pub(super) fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Saved<Verified>, String> {
     let CertificateFile { code, certificate, .. } = parse(text)?;
     let theorem = certificate.theorem.clone();
 
@@ -103,13 +98,19 @@ pub(super) fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Verified,
     let has_code = catalogue.find(name).is_some();
     if has_code {
         let experiment = Experiment::new(catalogue, &code).map_err(|error| error.to_string())?;
-        let automaton = extract(&experiment, theorem.faults, theorem.has_restarts)
-            .map_err(|error| error.to_string())?;
+        let automaton = match extract(&experiment, theorem.faults, theorem.has_restarts) {
+            Ok(automaton) => automaton,
+            // The protocol has no automaton any more, because the prover for ballots takes it.
+            Err(_) if experiment.code.anonymous.is_some() => {
+                return Ok(Saved::Outdated(Box::new(code.bare().all_sizes())));
+            }
+            Err(error) => return Err(error.to_string()),
+        };
         if automaton != certificate.automaton {
             return Err(format!("its automaton is not that of the code of {code}"));
         }
     }
 
     let refutations = quorate_all_sizes::verify(&certificate)?;
-    Ok(Verified { theorem, code: has_code.then_some(code), refutations })
+    Ok(Saved::Current(Verified { theorem, code: has_code.then_some(code), refutations }))
 }

@@ -46,12 +46,11 @@ use crate::experiment::{Experiment, Required};
 use crate::note::Note;
 use crate::question::Question;
 pub use crate::statistics::{AllSizes, SizeStatus};
+use crate::stored::{Format, Saved};
 
 /// The name of the format of a certificate.
-const SCHEMA: &str = "quorate/all-sizes-certificate";
-
-/// The largest size of a file that is read, in bytes.
-const BYTES_MAX: u64 = 256 << 20;
+pub const SCHEMA: &str = "quorate/all-sizes-certificate";
+const VERSION: u32 = 1;
 
 /// The violations at one size. The one that is to be shown comes first.
 pub(crate) type Violations = Vec<(Required, Counterexample)>;
@@ -79,24 +78,19 @@ pub struct Verified {
     pub refutations: usize,
 }
 
-/// Checks a file, or returns `None` if it is no certificate for all sizes.
-pub fn verify(catalogue: &Catalogue, path: &Path) -> Option<Result<Verified>> {
-    let metadata = std::fs::metadata(path).ok()?;
-    if !metadata.is_file() || metadata.len() > BYTES_MAX {
-        return None;
-    }
-    let text = std::fs::read_to_string(path).ok()?;
-    if !text.contains(SCHEMA) {
-        return None;
-    }
-
-    let refused = |why| Error::File(format!("{}: refused: {why}", path.display()));
-    Some(verify_text(catalogue, &text).map_err(refused))
+/// Checks the text of the file at `path`.
+///
+/// # Errors
+/// If it is no certificate for all sizes, or does not prove what it claims.
+pub fn verify(catalogue: &Catalogue, path: &Path, text: &str) -> Result<Saved<Verified>> {
+    let refused = |why: String| Error::File(format!("{}: refused: {why}", path.display()));
+    Format::of(text).map_err(|error| refused(error.to_string()))?.check(path, SCHEMA, VERSION)?;
+    verify_text(catalogue, text).map_err(refused)
 }
 
 /// Writes a file, and returns the note that says so.
 #[cfg(feature = "all-sizes")]
 fn write(path: &Path, bytes: &[u8]) -> Result<Note> {
-    std::fs::write(path, bytes).map_err(Error::writing(path))?;
+    quorate_files::write(path, bytes).map_err(Error::writing(path))?;
     Ok(Note::Wrote(path.into()))
 }

@@ -21,7 +21,10 @@ pub(crate) fn prove(_: &Experiment, _: CheckOneSize) -> Result<Evidence> {
     refuse!("{ADVICE}");
 }
 
-pub(super) fn verify_text(_: &Catalogue, _: &str) -> Result<Verified, String> {
+pub(super) fn verify_text(
+    _: &Catalogue,
+    _: &str,
+) -> Result<crate::stored::Saved<Verified>, String> {
     Err(ADVICE.into())
 }
 

@@ -19,17 +19,13 @@ use rustc_hash::FxHasher;
 use crate::error::{Error, Result};
 use crate::evidence::Saving;
 use crate::experiment::Experiment;
-use crate::resources::Sharing;
-
-/// Ends the question in a checkpoint of a user's protocol. Its number grows with each change of
-/// the engines that gives such a protocol other states or steps.
-const ENGINE_MARK: &str = " on engine 2";
+use crate::question::resources::Sharing;
 
 /// Where a shared search begins.
 pub(super) enum Start {
     Fresh,
     Resumed(Box<Checkpoint>),
-    /// An earlier engine has saved the checkpoint, so its work is done again.
+    /// Other code has saved the checkpoint, so its work is done again.
     Outdated,
 }
 
@@ -43,12 +39,9 @@ pub(super) fn prepare(
     let hosts = options.hosts.clone();
     let host = hosts.as_ref().map(|hosts| format!(" # {hosts:?}")).unwrap_or_default();
     let command = experiment.explicit().group(experiment.group).command();
-    let search = format!("{command}{host}\n{:?}\n", options.scope);
+    let command = format!("{command}{host}\n");
     // The saved states are those of the code as it was, so after an edit they would prove nothing.
-    let (question, mark) = match code_hash(experiment) {
-        Some(hash) => (format!("{search}{hash}{ENGINE_MARK}"), ENGINE_MARK),
-        None => (format!("{search}0"), ""),
-    };
+    let question = format!("{command}{:?}\n{}", options.scope, code_hash(experiment).unwrap_or(0));
 
     // Each host has its own file, so that hosts can share a folder.
     let file_at = |path: &Path| {
@@ -63,14 +56,11 @@ pub(super) fn prepare(
     let Some(file) = sharing.resume.as_deref().map(file_at) else { return Ok(Start::Fresh) };
     match read_checkpoint(&file) {
         Ok(checkpoint) => Ok(Start::Resumed(Box::new(checkpoint))),
-        Err(CheckpointError::OtherQuestion(saved)) if saved.starts_with(&search) => {
-            if !saved.ends_with(mark) {
-                return Ok(Start::Outdated);
-            }
-            Err(Error::File(format!(
-                "{} was saved before the protocol's code was changed: delete it to start again",
-                file.path.display()
-            )))
+        // The command is the same, so the protocol or the engines have changed.
+        Err(CheckpointError::OtherQuestion(saved) | CheckpointError::OtherVersion(saved))
+            if saved.starts_with(&command) =>
+        {
+            Ok(Start::Outdated)
         }
         Err(refusal) => Err(resume_error(&file.path, &refusal)),
     }
@@ -100,32 +90,16 @@ fn resume_error(path: &Path, refusal: &CheckpointError) -> Error {
         CheckpointError::Corrupt => format!(
             "{file} is not a saved search, or it is damaged: delete it, or name another file"
         ),
-        CheckpointError::OtherVersion(version) => format!(
-            "{file} was written by quorate {version}, and this is {}: delete it to start again",
-            env!("CARGO_PKG_VERSION")
-        ),
-        CheckpointError::OtherQuestion(question) => format!(
-            "{file} belongs to another command, `{}`: run that, or name another file",
-            question.lines().next().unwrap_or_default()
-        ),
+        CheckpointError::LaterFormat => {
+            format!("{file} was saved by a later version of Quorate: take that, or another file")
+        }
+        CheckpointError::OtherQuestion(question) | CheckpointError::OtherVersion(question) => {
+            format!(
+                "{file} belongs to another command, `{}`: run that, or name another file",
+                question.lines().next().unwrap_or_default()
+            )
+        }
     })
-}
-
-/// Returns an error if the search has refused its checkpoint.
-pub(super) fn check_accepted(sharing: &Sharing, found: &SearchFindings) -> Result<()> {
-    if !found.checkpoint_rejected {
-        return Ok(());
-    }
-    match (&sharing.hosts, &sharing.resume) {
-        (None, Some(path)) => Err(Error::File(format!(
-            "{} does not fit this program, whose protocol behaves differently: delete it to \
-             start again",
-            path.display()
-        ))),
-        _ => Err(Error::File(
-            "the checkpoints of the hosts do not fit together: delete them on all hosts".into(),
-        )),
-    }
 }
 
 /// Returns whether a shared search was saved, and else why not.

@@ -165,7 +165,7 @@ impl NetworkRunner<'_> {
             minimise_work: MINIMISE_WORK * if adapter.is_some() { 4 } else { 1 },
             external_work: &|| ADAPTER_STEP.count_of(Work::STEP) * new_steps(),
             is_stopped: &|| false,
-            is_overdue: &|| adapter.is_some_and(|config| config.session.is_nearly_overdue()),
+            is_overdue: &|| self.experiment.is_overdue(),
         })
     }
 
@@ -230,7 +230,8 @@ impl NetworkRunner<'_> {
         let wanted = judged & self.mask(|required| options.vacuous.contains(&required.name));
         let (tested, result, cut_off) = self.with_job(|job| {
             let runner = &ShortRuns::new(job.runner, events_max);
-            let tested = if wanted == 0 { 0 } else { runner.tested(&runner.plan(seed), wanted) };
+            let tested =
+                if wanted == 0 { 0 } else { runner.tested(&runner.plan(seed), wanted, None) };
             let job = Job { runner, judged, seed, work, is_stopped: &is_stopped, ..job };
             let result = job.run(options.method);
             (tested, result, runner.cut_off())

@@ -12,7 +12,7 @@ use crate::distributed_search::{ClusterConnectError, ClusterConnection};
 use crate::error::{Error, Result};
 use crate::experiment::Experiment;
 use crate::progress::{Progress, report};
-use crate::resources::Sharing;
+use crate::question::resources::{HOSTS_BYTES_MAX, Sharing};
 
 /// Connects a search to the other hosts, if the question has any. All hosts must ask the same
 /// question.
@@ -50,7 +50,7 @@ pub(super) fn connect(
 
 /// Reads at most 256 different addresses. A `#` begins a comment, and blank lines are skipped.
 fn read_addresses(file: &Path) -> Result<Vec<SocketAddr>> {
-    let content = std::fs::read_to_string(file).map_err(Error::reading(file))?;
+    let content = quorate_files::read_text(file, HOSTS_BYTES_MAX)?;
     let mut addresses = Vec::new();
     for (line, number) in content.lines().zip(1..) {
         let text = line.split('#').next().unwrap_or_default().trim();

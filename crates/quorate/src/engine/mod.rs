@@ -64,7 +64,7 @@ pub(crate) use self::clocks::check_clocks;
 pub(crate) use self::guided::{ADAPTER_STEP, GuidedSearch, Target};
 pub(crate) use self::job::{Engine, Job, Worker};
 pub use self::network::NetworkRunner;
-pub(crate) use self::replay::{difference, repeat};
+pub(crate) use self::replay::{difference, repeat, run_of_plan};
 pub use self::rounds::{RoundsRunner, erase_inputs};
 pub(crate) use self::saturation::Saturation;
 pub(crate) use self::search_options::Search;

@@ -456,6 +456,7 @@ impl<'e> NetworkRunner<'e> {
         for admits in [&keeps_given as &dyn Fn(&RunPlan) -> bool, &is_valid] {
             let plan = CounterexampleMinimiser::new(&*simulator, (requirement, class), events)
                 .within(admits)
+                .until(self.experiment.overdue_at())
                 .minimise(sampled);
             if is_valid(&plan) {
                 return plan;

@@ -14,8 +14,6 @@
 //!   simulate those rounds. An experiment without a `network` runs in the rounds themselves.
 //! - A *role* is a kind of process beside the n members of the group, with faults of its own.
 
-use std::time::{Duration, Instant};
-
 use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{Bits as _, Faults, Message as _, Protocol as _, Timing};
 use quorate_simulator::semantics::LieChoice;
@@ -93,11 +91,10 @@ impl Experiment {
 }
 
 impl NetworkRunner<'_> {
-    /// Lets long runs end with the budget. A search for lies may have spent that, so they get a
-    /// moment in any case.
+    /// Lets long runs end with the budget. A search for lies may have spent that, so they get
+    /// half of the overtime.
     fn within_budget(mut self) -> Self {
-        let soonest = || Instant::now() + Duration::from_millis(500);
-        self.instance.until = self.experiment.deadline().map(|deadline| deadline.max(soonest()));
+        self.instance.until = self.experiment.resources.overtime(50);
         self
     }
 

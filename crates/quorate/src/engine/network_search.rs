@@ -37,12 +37,12 @@ use quorate_kernel::{Timing, substitute_names};
 use crate::engine::checkpoint::Start;
 use crate::engine::search_options::Search;
 use crate::engine::{NetworkRunner, checkpoint};
-use crate::error::{Result, refuse};
+use crate::error::{Error, Result, refuse};
 use crate::evidence::{Evidence, Finding, OpenReason, Source, Stop};
 use crate::note::Note;
 use crate::progress::searching;
 use crate::question::SEARCHED_MAX;
-use crate::resources::Sharing;
+use crate::question::resources::Sharing;
 use crate::work::Work;
 
 /// Up to this many states, a user's protocol is searched with all senders together, without
@@ -157,7 +157,9 @@ impl NetworkRunner<'_> {
             return self.evidence_of_search(search, work.is_some(), &options, result, started);
         };
 
-        let (result, is_redone) = self.explore_shared(sharing, &mut options)?;
+        let resources = &self.experiment.resources;
+        let (result, is_redone) =
+            resources.excused(|| self.explore_shared(sharing, &mut options))?;
         let saving = checkpoint::saving(&result.findings);
         let evidence =
             self.evidence_of_search(search, work.is_some(), &options, result, started)?;
@@ -215,16 +217,23 @@ impl NetworkRunner<'_> {
 
         #[cfg(feature = "hosts")]
         let _connection = super::hosts::connect(self.experiment, sharing, options)?;
-        let (saved, is_redone) = match checkpoint::prepare(self.experiment, sharing, options)? {
+        let (saved, mut is_redone) = match checkpoint::prepare(self.experiment, sharing, options)? {
             Start::Fresh => (None, false),
             Start::Resumed(saved) => (Some(*saved), false),
             Start::Outdated => (None, true),
         };
-        let result = self.explore(options, saved);
+        let mut result = self.explore(options, saved);
+        if result.findings.checkpoint_rejected {
+            if sharing.hosts.is_some() {
+                let why =
+                    "the checkpoints of the hosts do not fit together: delete them on all hosts";
+                return Err(Error::File(why.into()));
+            }
+            // The protocol no longer takes the steps that the checkpoint has recorded.
+            (result, is_redone) = (self.explore(options, None), true);
+        }
         // The connection ends with this function, and the options must not keep it open.
         options.hosts = None;
-
-        checkpoint::check_accepted(sharing, &result.findings)?;
         Ok((result, is_redone))
     }
 

@@ -195,6 +195,9 @@ impl RoundsRunner<'_> {
         // Going backwards keeps the positions of the faults that are still to be tried. A removal
         // is kept only if the run stays in the model and violates the same requirement.
         for position in (0..found.script.faults.len()).rev().take(MINIMISE_RUNS) {
+            if self.experiment.is_overdue() {
+                break;
+            }
             let mut script = found.script.clone();
             script.faults.remove(position);
             let violated = self.violated(&found.inputs, &found.faulty, &mut script, &mut 0);

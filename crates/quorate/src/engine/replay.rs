@@ -22,6 +22,7 @@ use quorate_kernel::{Links, Process};
 use quorate_simulator::{RunPlan, ScheduledRequest};
 use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{EventKind, Header, TimingAssumptions, Trace};
+use serde_json::{Value as Json, json};
 
 use crate::engine::NetworkRunner;
 use crate::engine::network_run::run_once;
@@ -32,8 +33,8 @@ use crate::question::{Method, Model, Question, Values};
 use crate::run::Run;
 use crate::script::{Event, Script, read_event, read_id};
 
-/// Repeats a trace. The error says why it does not fit.
-pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
+/// Makes the run that the plan of a trace gives now, which may differ from the saved run.
+pub(crate) fn run_of_plan(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
     if trace.header.observed {
         refuse!(
             "it is a run of real processes, which cannot be replayed: save a simulated one with \
@@ -42,10 +43,15 @@ pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
     }
 
     let question = question_of(trace).map_err(Error::question)?;
-    let mut run = match &trace.header.time {
-        Some(time) => on_network(catalogue, question, &trace.header, time)?,
-        None => in_rounds(catalogue, question, trace)?,
-    };
+    match &trace.header.time {
+        Some(time) => on_network(catalogue, question, &trace.header, time),
+        None => in_rounds(catalogue, question, trace),
+    }
+}
+
+/// Repeats a trace. The error says why it does not fit.
+pub(crate) fn repeat(catalogue: &Catalogue, trace: &Trace) -> Result<Run> {
+    let mut run = run_of_plan(catalogue, trace)?;
     let Some(again) = &run.trace else { refuse!("the run is too long to be replayed") };
 
     if let Some(what) = mismatch(&run.experiment, trace, again) {
@@ -87,7 +93,10 @@ fn mismatch(experiment: &Experiment, saved: &Trace, repeated: &Trace) -> Option<
         // verdict. A search stops counting a user's rounds at its bound, so the two may differ.
         footer.rounds = saved.footer.rounds;
     }
-    (saved.footer != footer).then(|| "the verdict or the cost is not what it was".into())
+    (saved.footer != footer).then(|| {
+        let (was, is) = differing_parts(&json!(saved.footer), &json!(footer));
+        format!("its verdict had {was}, and now has {is}")
+    })
 }
 
 /// Makes a new run of a library that takes the steps of a trace, as far as they are still possible.
@@ -212,6 +221,32 @@ fn on_network(
     Ok(runner.record(&plan))
 }
 
+/// Returns the first field in which two JSON values differ, as each of them has it.
+fn differing_parts(before: &Json, now: &Json) -> (String, String) {
+    match (before, now) {
+        (Json::Object(old), Json::Object(new)) => {
+            // Events of different kinds differ in most fields, and the kind tells most.
+            let mut keys =
+                ["event"].into_iter().chain(old.keys().chain(new.keys()).map(|key| &**key));
+            if let Some(key) = keys.find(|key| before[key] != now[key]) {
+                let (was, is) = differing_parts(&before[key], &now[key]);
+                return (format!("{key} {was}"), format!("{key} {is}"));
+            }
+        }
+        (Json::Array(old), Json::Array(new)) if old.len() == new.len() => {
+            let is_compound = |value: &Json| value.is_array() || value.is_object();
+            let changed = old.iter().zip(new).find(|(was, is)| was != is);
+            if let Some((was, is)) = changed.filter(|(was, _)| is_compound(was)) {
+                return differing_parts(was, is);
+            }
+        }
+        _ => {}
+    }
+
+    let shown = |value: &Json| quorate_files::excerpt(&value.to_string()).into_owned();
+    (shown(before), shown(now))
+}
+
 /// Describes the first event in which two traces differ. How a lie was chosen does not count.
 pub(crate) fn difference(before: &Trace, now: &Trace) -> Option<String> {
     let plain = |event: &quorate_trace::Event| {
@@ -224,9 +259,10 @@ pub(crate) fn difference(before: &Trace, now: &Trace) -> Option<String> {
 
     for (saved, repeated) in before.events.iter().zip(&now.events) {
         if plain(saved) != plain(repeated) {
+            let (was, is) = differing_parts(&json!(plain(saved)), &json!(plain(repeated)));
             return Some(format!(
-                "event {} was {:?} at p{} and is now {:?} at p{}",
-                saved.i, saved.kind, saved.process, repeated.kind, repeated.process
+                "event {} at p{} had {was}, and now has {is}",
+                saved.i, saved.process
             ));
         }
     }

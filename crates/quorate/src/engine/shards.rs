@@ -12,8 +12,13 @@ use serde::{Deserialize, Serialize};
 use crate::error::{Error, Result};
 use crate::evidence::Stop;
 use crate::note::Note;
+use crate::stored::Format;
 
 const SCHEMA: &str = "quorate/sweep";
+const VERSION: u32 = 1;
+
+/// The largest size of a file that is read.
+const BYTES_MAX: u64 = 64 << 20;
 
 /// The saved statistics and progress of one shard (a range of seeds) of a batch of random runs.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -53,7 +58,7 @@ impl SweepShardResults {
         let (from, to) = shard_seeds(whole, shard);
         Self {
             schema: SCHEMA.into(),
-            version: 1,
+            version: VERSION,
             experiment: experiment.into(),
             whole,
             shard,
@@ -75,28 +80,23 @@ fn shard_seeds((first, end): (u64, u64), (number, shards): (u64, u64)) -> (u64, 
     (end_of(number.saturating_sub(1)), end_of(number))
 }
 
-/// Writes the results to a temporary file and renames that, so that a process that is killed
-/// meanwhile leaves the previous results intact.
+/// Writes the results. A process that is killed meanwhile leaves the previous ones intact.
 pub(super) fn save_results(path: &Path, results: &SweepShardResults) -> Result<()> {
     let name = path.display();
     let text = serde_json::to_string(results)
         .map_err(|error| Error::Defect(format!("{name} cannot be written: {error}")))?;
-    let temporary = path.with_extension("part");
-    std::fs::write(&temporary, text + "\n").map_err(Error::writing(path))?;
-    std::fs::rename(&temporary, path).map_err(Error::writing(path))
+    quorate_files::write(path, (text + "\n").as_bytes()).map_err(Error::writing(path))
 }
 
 /// Reads the results of a shard, and refuses a file of another format or with inconsistent seeds.
 fn read_results(path: &Path) -> Result<SweepShardResults> {
     let name = path.display();
-    let text = std::fs::read_to_string(path).map_err(Error::reading(path))?;
-    let results: SweepShardResults = serde_json::from_str(&text)
-        .map_err(|error| Error::File(format!("{name} holds no results of a sweep: {error}")))?;
-    if results.schema != SCHEMA
-        || results.version != 1
-        || results.next < results.from
-        || results.to < results.next
-    {
+    let foreign = |error| Error::File(format!("{name} holds no results of a sweep: {error}"));
+    let text = quorate_files::read_text(path, BYTES_MAX)?;
+    Format::of(&text).map_err(foreign)?.check(path, SCHEMA, VERSION)?;
+
+    let results: SweepShardResults = serde_json::from_str(&text).map_err(foreign)?;
+    if results.next < results.from || results.to < results.next {
         return Err(Error::File(format!("{name} holds no results of a sweep that fit")));
     }
     Ok(results)

@@ -66,9 +66,9 @@ impl SimulationRunner for ShortRuns<'_> {
         self.runner.fingerprinted(plan)
     }
 
-    fn tested(&self, plan: &RunPlan, candidates: u64) -> u64 {
+    fn tested(&self, plan: &RunPlan, candidates: u64, until: Option<Instant>) -> u64 {
         if self.events_max >= EVENTS_MAX {
-            return self.runner.tested(plan, candidates);
+            return self.runner.tested(plan, candidates, until);
         }
 
         // Only the part of a run that has been made can have exercised a requirement.
@@ -78,7 +78,7 @@ impl SimulationRunner for ShortRuns<'_> {
             plan.end_time = outcome.end.end_time;
             plan.events_min = 0;
         }
-        self.runner.tested(&plan, candidates)
+        self.runner.tested(&plan, candidates, until)
     }
 
     fn message_outcomes(&self, plan: &RunPlan) -> BTreeMap<MessageId, MessageOutcome> {

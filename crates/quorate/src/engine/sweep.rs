@@ -307,27 +307,34 @@ impl NetworkRunner<'_> {
     }
 
     /// Returns a bit for each requirement that none of the first runs of these seeds can violate.
-    fn untested(&self, simulator: &dyn SimulationRunner, seeds: Range<u64>) -> u64 {
+    /// Also returns whether the time was too short to know that.
+    fn untested(&self, simulator: &dyn SimulationRunner, seeds: Range<u64>) -> (u64, bool) {
+        let is_late = || self.experiment.resources.is_past_overtime(50);
         let mut untested: u64 = (1 << self.required.len()) - 1;
         for seed in seeds.take(TESTED_RUNS) {
-            if untested == 0 {
+            if untested == 0 || is_late() {
                 break;
             }
-            untested &= !simulator.tested(&simulator.plan(seed), untested);
+            let until = self.experiment.resources.overtime(50);
+            untested &= !simulator.tested(&simulator.plan(seed), untested, until);
         }
-        untested
+        (untested, untested != 0 && is_late())
     }
 
     /// Turns the results of the runs into a finding for each requirement, and statistics.
     fn evidence(&self, simulator: &dyn SimulationRunner, swept: Swept) -> Evidence {
-        let Swept { results, stopped, mut notes, is_incomplete } = swept;
+        let Swept { results, mut stopped, mut notes, is_incomplete } = swept;
         let experiment = self.experiment;
         let SweepShardResults { from, next, seconds, tally, .. } = results;
 
         let failures = self.failures(&tally);
         let mut findings = self.counterexamples(&failures, tally.runs, &mut notes);
 
-        let untested = if is_incomplete { 0 } else { self.untested(simulator, from..next) };
+        let (untested, is_unknown) =
+            if is_incomplete { (0, false) } else { self.untested(simulator, from..next) };
+        if is_unknown {
+            stopped = Some(Stop::TIME);
+        }
         for (index, required) in self.required.iter().enumerate() {
             if tally.violations.contains_key(required.name) {
                 continue;
@@ -346,6 +353,8 @@ impl NetworkRunner<'_> {
                 Finding::Open(OpenReason::Pending)
             } else if is_unjudged {
                 Finding::Open(OpenReason::Truncated)
+            } else if untested >> index & 1 == 1 && is_unknown {
+                Finding::Open(OpenReason::Stopped)
             } else if untested >> index & 1 == 1 {
                 Finding::Vacuous
             } else {

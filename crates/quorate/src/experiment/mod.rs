@@ -64,8 +64,8 @@ pub use self::requirements::{Required, Unclaimed};
 pub use self::subject::find_protocol;
 pub(crate) use self::waiting::ALL_SERVED;
 use crate::error::{Error, Result, refuse};
+use crate::question::resources::Resources;
 use crate::question::{Adversary, Max, Question};
-use crate::resources::Resources;
 use crate::scope::{Limit, Scope};
 use crate::script::{Event, Strategy};
 use crate::task::Task;
@@ -157,7 +157,7 @@ impl Experiment {
     /// Each step reads the fields that the earlier steps have set, so their order matters.
     fn resolve(
         entry: Arc<CatalogueEntry>,
-        question: Question,
+        mut question: Question,
         parent: Option<&Self>,
     ) -> Result<Self> {
         validation::check_keys(&question)?;
@@ -169,8 +169,11 @@ impl Experiment {
         let domain = Domain { size: names.values.len() as u16 };
         let resources = match parent {
             Some(parent) => parent.resources.with_budget(&question.budget),
-            None => Resources::start(&question.budget).shared_through(&question.files),
+            None => question.start().shared_through(&question.files),
         };
+        // The question of a verdict may be asked again, and then has its whole budget.
+        question.started = None;
+
         let mut experiment = Self {
             task: Task::of(&question),
             scope: Scope::faultless(group, domain),
@@ -315,6 +318,16 @@ impl Experiment {
 
     pub(crate) fn is_time_up(&self) -> bool {
         self.deadline().is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    /// Returns the instant after the deadline at which an engine must return what it has, even a
+    /// counterexample that is not minimal yet.
+    pub(crate) fn overdue_at(&self) -> Option<Instant> {
+        self.resources.overtime(25)
+    }
+
+    pub(crate) fn is_overdue(&self) -> bool {
+        self.overdue_at().is_some_and(|at| Instant::now() >= at)
     }
 
     pub(crate) fn is_memory_full(&self) -> bool {

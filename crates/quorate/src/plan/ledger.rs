@@ -29,6 +29,7 @@ use crate::work::Work;
 
 /// The evidence for the judge, and a record of every job. The stages of the plan read it to choose
 /// their jobs.
+#[derive(Clone)]
 pub(crate) struct Ledger {
     pub(crate) asked: Experiment,
     pub(crate) evidence: Vec<Evidence>,
@@ -36,7 +37,7 @@ pub(crate) struct Ledger {
     pub(crate) records: Vec<JobRecord>,
     /// What has become of the search that a checkpoint or hosts are for, once it has run.
     pub(crate) saving: Option<Saving>,
-    /// Whether that search has begun again, because its checkpoint was of an earlier engine.
+    /// Whether that search has begun again, because its checkpoint was of other code.
     pub(crate) is_redone: bool,
 }
 
@@ -87,6 +88,12 @@ impl Ledger {
     /// Returns true if the ledger is clean, and some requirement is not proved for every run.
     pub(super) fn is_unproved(&self) -> bool {
         self.is_clean() && !self.is_proved()
+    }
+
+    /// Returns true if a proof says nothing until all that the protocol says can happen has been
+    /// reached.
+    pub(super) fn may_be_vacuous(&self) -> bool {
+        self.asked.reachability().count() > 0 && self.asked.question.subject.require.is_empty()
     }
 
     /// Returns the work of all jobs so far.

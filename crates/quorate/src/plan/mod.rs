@@ -53,6 +53,7 @@ mod saturated;
 mod scheduler;
 mod sharing;
 mod smaller_cases;
+mod so_far;
 mod unbounded;
 mod unreachable_bounds;
 
@@ -61,6 +62,7 @@ use quorate_trace::Outcome;
 
 pub(crate) use self::ledger::Ledger;
 use self::scheduler::Scheduler;
+pub(crate) use self::so_far::SoFar;
 use crate::all_sizes::{self, OneSize};
 use crate::engine::{Engine, RoundsRunner, Search, check_clocks, check_unscripted};
 use crate::error::{Result, refuse};
@@ -71,20 +73,22 @@ use crate::question::{self, Max};
 use crate::scope::{InfiniteRuns, Limit, Limits};
 use crate::task::Task;
 
-/// Carries out the plan of a question, and reports each interim verdict.
+/// Carries out the plan of a question, and reports each interim verdict. Between its jobs, it keeps
+/// `so_far` up to date.
 ///
 /// # Errors
 /// If no engine can answer the question as it is asked, or two engines disagree.
-pub(crate) fn gather(asked: &Experiment) -> Result<Ledger> {
+pub(crate) fn gather(asked: &Experiment, so_far: &SoFar) -> Result<Ledger> {
     check_clocks(asked)?;
     unreachable_bounds::check(asked)?;
     sharing::check(asked)?;
 
+    so_far.update(&Ledger::new(asked));
     if let Some(ledger) = whole_theorem(asked)? {
         return Ok(ledger);
     }
 
-    let mut scheduler = Scheduler::new(asked, asked.task.is_check());
+    let mut scheduler = Scheduler::new(asked, asked.task.is_check().then_some(so_far));
     answer(&mut scheduler, asked)?;
     Ok(scheduler.ledger)
 }
@@ -107,7 +111,7 @@ fn whole_theorem(asked: &Experiment) -> Result<Option<Ledger>> {
 
     let all_sizes = asked.with(asked.question.clone().all_sizes())?;
     let Some(evidence) = all_sizes::whole_proof(&all_sizes)? else { return Ok(None) };
-    let mut scheduler = Scheduler::new(&all_sizes, false);
+    let mut scheduler = Scheduler::new(&all_sizes, None);
     scheduler.accept(evidence);
     Ok(Some(scheduler.ledger))
 }
@@ -336,7 +340,7 @@ fn check_unclaimed(
 
 /// Returns what the judge says of a question about one size.
 fn check_one_size(asked: &Experiment) -> Result<OneSize> {
-    let mut scheduler = Scheduler::new(asked, false);
+    let mut scheduler = Scheduler::new(asked, None);
     answer(&mut scheduler, asked)?;
 
     let evidence = &scheduler.ledger.evidence;

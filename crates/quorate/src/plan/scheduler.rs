@@ -26,6 +26,7 @@ use quorate_simulator::{SweepProgress, run_in_parallel};
 use quorate_trace::Outcome;
 
 use super::ledger::Ledger;
+use super::so_far::SoFar;
 use crate::engine::{Engine, Job, Worker};
 use crate::error::Result;
 use crate::evidence::{Evidence, Stop};
@@ -47,6 +48,7 @@ struct Interim {
     line: String,
     /// Whether evidence has been accepted since, so that the verdict may have changed.
     has_news: bool,
+    so_far: SoFar,
 }
 
 /// Jobs about one experiment that do not depend on each other. They are made on demand, since
@@ -71,10 +73,11 @@ struct BatchState {
 type Finished = (u64, Job, Result<Evidence>);
 
 impl Scheduler {
-    /// Creates the scheduler of a question. If `reports` is set, each change of the verdict goes to
-    /// the progress handler.
-    pub(super) fn new(asked: &Experiment, reports: bool) -> Self {
-        let interim = reports.then(|| Interim { line: String::new(), has_news: true });
+    /// Creates the scheduler of a question. With `so_far`, each change of the verdict goes there
+    /// and to the progress handler.
+    pub(super) fn new(asked: &Experiment, so_far: Option<&SoFar>) -> Self {
+        let interim =
+            so_far.cloned().map(|so_far| Interim { line: String::new(), has_news: true, so_far });
         Self { ledger: Ledger::new(asked), interim }
     }
 
@@ -160,7 +163,7 @@ impl Scheduler {
         let mut follow_up = follow_up.clone();
         follow_up.resources.sharing = None;
 
-        let mut scheduler = Self::new(&follow_up, false);
+        let mut scheduler = Self::new(&follow_up, None);
         if self.report_verdict() {
             stages(&mut scheduler, &follow_up)?;
         }
@@ -239,11 +242,14 @@ impl Scheduler {
             return false;
         }
         let Some(interim) = &mut self.interim else { return true };
-        // Once the budget is spent, the final verdict follows at once.
-        if !interim.has_news || self.ledger.asked.is_time_up() {
+        if !std::mem::take(&mut interim.has_news) {
             return true;
         }
-        interim.has_news = false;
+        interim.so_far.update(&self.ledger);
+        // Once the budget is spent, the final verdict follows at once.
+        if self.ledger.asked.is_time_up() {
+            return true;
+        }
 
         let line = match interim_line(&self.ledger) {
             Some(line) => line,
@@ -276,12 +282,9 @@ fn interim_line(ledger: &Ledger) -> Option<String> {
     }
     let verdict = judge(asked, &ledger.evidence).ok()?;
 
-    // A proof may be vacuous until all that the protocol says can happen has been reached.
-    let may_be_vacuous =
-        asked.reachability().count() > 0 && asked.question.subject.require.is_empty();
     match verdict.leading_outcome() {
         Outcome::Violated => Some(format!("{}{}", Outcome::Violated.word(), verdict.headline())),
-        _ if may_be_vacuous => None,
+        _ if ledger.may_be_vacuous() => None,
         _ => verdict.proved_claim(),
     }
 }

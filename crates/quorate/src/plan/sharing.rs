@@ -27,8 +27,8 @@ use crate::evidence::Saving;
 use crate::experiment::Experiment;
 use crate::judge::Verdict;
 use crate::note::Note;
+use crate::question::resources::Sharing;
 use crate::question::{Bytes, Question};
-use crate::resources::Sharing;
 use crate::task::Task;
 
 /// Refuses a checkpoint or hosts that the check could not use, before any work is done.

@@ -12,6 +12,7 @@
 //! runs by coverage, and proves nothing.
 
 mod keys;
+pub(crate) mod resources;
 mod scenario;
 mod values;
 
@@ -24,6 +25,7 @@ use quorate_kernel::{Clocks, Faults, Group, Links, Process, Timing};
 use quorate_simulator::semantics::BitFlipProtection;
 
 pub use self::keys::{FLAG_GROUPS, FlagGroup, KEYS, Key, Section};
+use self::resources::Resources;
 pub use self::scenario::{Origin, SCENARIOS};
 use self::values::Field;
 pub use self::values::{Adversary, Arity, Bytes, Expect, Fairness, Max, Method, Shard, Values};
@@ -33,7 +35,7 @@ use crate::script::Script;
 /// Whether this build can share a search among machines, which needs the feature `hosts`.
 pub const HAS_HOSTS: bool = cfg!(feature = "hosts");
 /// The name of a library begins with this, so it is never taken for a protocol of the catalogue.
-pub(crate) const LIBRARY_PREFIX: &str = "library ";
+pub const LIBRARY_PREFIX: &str = "library ";
 /// The largest number of processes of which every run is searched.
 pub(crate) const SEARCHED_MAX: u16 = 64;
 /// The number of runs of a sweep, unless another is given.
@@ -88,6 +90,9 @@ pub struct Question {
     /// A hash of the protocol's source, if an interpreter runs it. A checkpoint is continued only
     /// with the same source. It is no key.
     pub source_hash: Option<u64>,
+    /// The budget as it has been running since [`Question::start`]. It is no key.
+    #[doc(hidden)]
+    pub started: Option<Resources>,
 }
 
 /// Declares the parts of a question, and a [`Key`] for each of their fields.
@@ -321,7 +326,7 @@ sections! {
     budget: Budget {
         /// Stop after this time: 500ms, 60s, 5m
         budget: Option<Duration> = "TIME",
-        /// Stop a search when it takes this much memory [default: 4G]
+        /// Stop when the work takes this much memory [default: 4G]
         memory: Option<Bytes> = "BYTES",
         /// Number of threads [default: one for each core]
         threads: Option<u16> = "N",
@@ -480,8 +485,17 @@ impl Question {
             files: Files::default(),
             labels: Labels::default(),
             origin: None,
+            started: None,
             ..self.clone()
         }
+    }
+
+    /// Lets the budget begin to run, unless it does already, and returns it. So all attempts to
+    /// answer this question have the same deadline.
+    #[doc(hidden)]
+    pub fn start(&mut self) -> Resources {
+        let started = self.started.get_or_insert_with(|| Resources::start(&self.budget));
+        started.with_budget(&self.budget)
     }
 
     /// Returns true if the question asks for a proof for all sizes, or for the weakest bound.

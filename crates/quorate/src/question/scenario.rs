@@ -6,9 +6,11 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::path::Path;
 use std::str::FromStr;
 
 use quorate_catalogue::{Catalogue, capabilities};
+use quorate_files::{excerpt, has_ending, read_text};
 use serde_json::Value as Json;
 use toml::Spanned;
 
@@ -16,6 +18,9 @@ use super::keys::precedence;
 use super::{Arity, Key};
 use crate::error::{Error, Result};
 use crate::question::{Files, Question, Section};
+
+/// The largest size of a scenario.
+const BYTES_MAX: u64 = 64 << 20;
 
 /// The built-in scenarios, as pairs of a name and a TOML text.
 pub const SCENARIOS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/scenarios.rs"));
@@ -85,22 +90,20 @@ impl Question {
         let is_users = catalogue
             .find(name)
             .is_some_and(|entry| entry.capabilities.origin != capabilities::Origin::Catalogue);
-        let Some(stem) = name.strip_suffix(".toml") else {
+        if !has_ending(name, ".toml") {
             // The built-in scenarios are runs of the built-in protocols.
             let has_scenarios = catalogue.has_built_in() && !is_users;
             let scenario = if has_scenarios { Self::scenario(name) } else { None };
             return Ok(scenario.unwrap_or_else(|| Self::default().protocol(name)));
-        };
+        }
 
-        let text = std::fs::read_to_string(name).map_err(|error| {
-            let stem = stem.rsplit('/').next().unwrap_or(stem);
-            if !catalogue.has_built_in() || Self::scenario(stem).is_none() {
-                return Error::reading(name)(error);
+        let path = Path::new(name);
+        let text = read_text(path, BYTES_MAX).map_err(|error| {
+            let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+            if path.exists() || !catalogue.has_built_in() || Self::scenario(&stem).is_none() {
+                return error.into();
             }
-            Error::File(format!(
-                "{name} cannot be read: {error}; a scenario of this name is built in: take {stem} \
-                 alone"
-            ))
+            Error::File(format!("{error}; a scenario of this name is built in: take {stem} alone"))
         })?;
 
         let question = Self::from_toml(name, &text)?;
@@ -119,9 +122,13 @@ impl Question {
     pub fn from_toml(name: &str, text: &str) -> Result<Self> {
         let wrong = |offset: usize, what: &str| {
             let (line, column) = place(text, offset);
-            let source = text.lines().nth(line - 1).unwrap_or_default();
-            let indent = " ".repeat(column - 1);
-            Error::File(format!("{name}:{line}:{column}: {what}\n  {source}\n  {indent}^"))
+            let source = excerpt(text.lines().nth(line - 1).unwrap_or_default());
+            let mut message = format!("{name}:{line}:{column}: {what}\n  {source}");
+            // The place may be beyond the end of what is quoted of a long line.
+            if column <= source.chars().count() + 1 {
+                let _ = write!(message, "\n  {}^", " ".repeat(column - 1));
+            }
+            Error::File(message)
         };
 
         // Events keep the order of the file, but keys on which others depend are read first.

@@ -15,7 +15,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("protocols", &["kernel", "problems", "threshold"]),
     ("trace", &["kernel"]),
     ("simulator", &["kernel", "problems", "trace"]),
-    ("checker", &["kernel", "problems", "simulator"]),
+    ("checker", &["files", "kernel", "problems", "simulator"]),
     // The built-in protocols take longest to compile, so a change to the checker must spare them.
     ("catalogue", &["kernel", "simulator", "threshold"]),
     ("built-in", &["catalogue", "kernel", "protocols"]),

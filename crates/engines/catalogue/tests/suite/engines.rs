@@ -10,7 +10,7 @@ use quorate_kernel::{
 };
 use quorate_problems::Consensus;
 use quorate_simulator::semantics::{ByzantineStrategy, FaultEvent, SystemModel};
-use quorate_simulator::watchdog::{announce, watch};
+use quorate_simulator::watchdog::{Allowance, GivenUp, announce, watch};
 use quorate_simulator::{FaultPlanGenerator, ProtocolInstance, ScriptedFaults, run_in_parallel};
 
 const GROUP: Group = Group { n: 2, f: 1 };
@@ -169,7 +169,11 @@ fn an_endless_call_is_named_to_its_own_question() {
         let search = |place| {
             arrives_twice(generator(Links::Reliable, Faults::Byzantine), Method::RandomRuns, place)
         };
-        let answer = watch(|_| true, move || run_in_parallel(["", place], search));
-        assert_eq!(answer.err().map(|stuck| stuck.to_string()).as_deref(), expected);
+        let answer = watch(|| Allowance::Spent, move || run_in_parallel(["", place], search));
+        let named = answer.err().map(|why| match why {
+            GivenUp::Stuck(stuck) => stuck.to_string(),
+            GivenUp::Overrun(resource) => format!("{resource:?}"),
+        });
+        assert_eq!(named.as_deref(), expected);
     });
 }

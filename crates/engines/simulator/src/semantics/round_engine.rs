@@ -11,6 +11,7 @@ use quorate_kernel::{
 use crate::semantics::message_faults::{IndexedRoundFaults, MessageFault, MessageInTransit};
 use crate::semantics::round_recorder::RoundTraceRecorder;
 use crate::semantics::{FaultModel, RoundFault, UNBOUNDED, read_flipped};
+use crate::watchdog::leave_if_given_up;
 
 /// The fixed parameters of a synchronous run: the group size, the protocol's configuration, the
 /// number of rounds and any injected bug.
@@ -268,6 +269,7 @@ impl<'a, R: Rounds> RoundEngine<'a, R> {
         }
         let mut outgoing = Vec::with_capacity(self.states.len());
         for (key, state) in self.keys.iter().zip(&self.states) {
+            leave_if_given_up();
             outgoing.push(if self.crashed.contains(key.owner()) {
                 Outgoing::Nothing
             } else {
@@ -396,6 +398,7 @@ impl<'a, R: Rounds> RoundEngine<'a, R> {
         let mut common: Vec<Option<R::Message>> = vec![None; size];
         let mut own: Vec<InboxOverrides<R::Message>> = vec![Vec::new(); size];
         for (at, out) in outgoing.iter().enumerate() {
+            leave_if_given_up();
             let from = Process(at as u16);
             match (out, &round_faults.edits[at]) {
                 (Outgoing::All(message), None) if self.recorder.is_none() => {
@@ -424,6 +427,7 @@ impl<'a, R: Rounds> RoundEngine<'a, R> {
     }
 
     fn receive(&mut self, to: Process, inbox: &Inbox<'_, R::Message>) {
+        leave_if_given_up();
         let key = &self.keys[to.index()];
         let view = self.setup.view(key, &self.annotations);
         let output = engine::receive(&mut self.states[to.index()], self.round, inbox, &view);

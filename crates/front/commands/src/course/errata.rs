@@ -1,11 +1,12 @@
 //! The `errata` command.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use clap::{ArgGroup, Args};
+use quorate::internal::Resources;
 use quorate::verdict::{Line, Topic};
 use quorate::{Catalogue, Outcome, Verdict};
-use quorate_course::errata::{Comparison, Erratum, errata};
+use quorate_course::errata::{Case, Comparison, Erratum, errata};
 use quorate_diagram::TextOptions;
 use quorate_report::wrapped_line;
 use quorate_terminal::command_error::{CommandError, exit};
@@ -18,9 +19,9 @@ use serde_json::{Value as Json, json};
 
 use crate::completion::ShellCompletionParser;
 use crate::failure::Failure;
-use crate::progress;
 use crate::report::picture;
 use crate::trace_files::write_outputs;
+use crate::{limits, progress};
 
 /// The options of the `errata` command, which reproduces errors in published protocols.
 #[derive(Args, Debug)]
@@ -37,9 +38,9 @@ pub(crate) struct ErrataArgs {
     /// Reproduce all bugs, and print them as a table in Markdown
     #[arg(long, conflicts_with_all = ["name", "svg", "html", "trace", "quiet"])]
     all: bool,
-    /// Time limit for each check, such as 20s or 5m
-    #[arg(long, value_name = "TIME", default_value = "60s", value_parser = read_time)]
-    budget: Duration,
+    /// Stop after this time, such as 20s or 5m [default: 60s for each check]
+    #[arg(long, value_name = "TIME", value_parser = read_time)]
+    budget: Option<Duration>,
     #[command(flatten)]
     output: OutputArgs,
 }
@@ -61,6 +62,20 @@ so *no violation* means that none was found in that many states or runs, and is 
 | - | - | - | - | -: | -: | - | - | -: |
 ";
 
+/// The time for a check, unless the command has a budget.
+const CHECK_TIME: Duration = Duration::from_secs(60);
+
+/// Checks the published and the repaired protocol, each with half of the time that is left.
+fn compare(
+    catalogue: &Catalogue,
+    case: &'static Case,
+    resources: &Resources,
+) -> quorate::Result<Comparison> {
+    let left = resources.deadline().map(|end| end.saturating_duration_since(Instant::now()));
+    let work = || Comparison::new(catalogue, case, left.map_or(CHECK_TIME, |left| left / 2));
+    limits::within(resources, "the checks have not ended", work)
+}
+
 /// Lists the errors, shows one, or reproduces them all.
 pub(crate) fn command(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Failure> {
     let output = &args.output;
@@ -70,7 +85,8 @@ pub(crate) fn command(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Fa
     let erratum = Erratum::find(name)?;
     let case = erratum.case(args.mutant.as_deref())?;
     check_outputs(output, &[])?;
-    let both = progress::shown(output.quiet, || Comparison::new(catalogue, case, args.budget))?;
+    let resources = limits::start(args.budget, None);
+    let both = progress::shown(output.quiet, || compare(catalogue, case, &resources))?;
     write_outputs(&both.published, output)?;
     super::show(output.format, &text(erratum, &both, output), &both.json(erratum))?;
     Ok(match both.is_as_expected() {
@@ -159,14 +175,14 @@ fn effort(verdict: &Verdict) -> String {
 /// Checks every incorrect rule of every published error, and prints each row of the table as soon
 /// as it is ready.
 fn run_all(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Failure> {
-    let format = args.output.format;
+    let (format, resources) = (args.output.format, limits::start(args.budget, None));
     if format == OutputFormat::Text {
         print(HEAD)?;
     }
     let (mut entries, mut wrong): (Vec<Json>, Vec<String>) = (Vec::new(), Vec::new());
     for erratum in errata() {
         for case in &erratum.cases {
-            let comparison = Comparison::new(catalogue, case, args.budget)?;
+            let comparison = compare(catalogue, case, &resources)?;
             if !comparison.is_as_expected() || comparison.length() != case.length {
                 wrong.push(format!("{} {}", erratum.name, case.name));
             }

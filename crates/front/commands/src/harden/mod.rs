@@ -16,6 +16,7 @@ mod tests;
 mod units;
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Instant;
 
 use quorate::script::Event;
@@ -38,6 +39,7 @@ use self::radiation_exposure::{Datum, DatumKind, DecisionOutcome, Execution};
 use self::radiation_targets::Rates;
 use self::synchronous_injection::RoundsExecution;
 use crate::failure::Failure;
+use crate::limits;
 use crate::question_args::with_keys;
 
 /// The parameters of a mission: radiation rates, number of executions and reliability target.
@@ -99,11 +101,36 @@ struct Comparison<'e> {
 /// Executes the `harden` command, which compares codes that protect against bit flips, and returns
 /// its exit code.
 pub(crate) fn harden(catalogue: &Catalogue, args: &HardenArgs) -> Result<u8, Failure> {
+    let resources = limits::start(Some(args.budget), None);
     if let Some(path) = &args.svg {
-        check_output(path, &[])?;
+        check_output(path, &[Path::new(&args.protocol)])?;
     }
-    let (mission, experiment) = (mission(args)?, &experiment(catalogue, args)?);
-    let study = Study { args, mission, deadline: Instant::now().checked_add(args.budget) };
+
+    let experiment = experiment(catalogue, args)?;
+    let work = || compare(catalogue, args, &experiment, resources.deadline());
+    let hardened = limits::within(&resources, "the comparison has not ended", work)?;
+    print(&match args.format {
+        OutputFormat::Json => format!("{}\n", hardened.json()),
+        OutputFormat::Text => hardened.text(args.quiet)?,
+    })?;
+    if let Some(path) = &args.svg {
+        write(path, hardened.svg().as_bytes())?;
+    }
+    Ok(match hardened.cheapest_sufficient {
+        Some(_) => exit::AS_EXPECTED,
+        None if hardened.is_inconclusive() => exit::INCONCLUSIVE,
+        None => exit::SAFETY,
+    })
+}
+
+fn compare<'e>(
+    catalogue: &'e Catalogue,
+    args: &HardenArgs,
+    experiment: &'e Experiment,
+    deadline: Option<Instant>,
+) -> Result<Comparison<'e>, Failure> {
+    let mission = mission(args)?;
+    let study = Study { args, mission, deadline };
     let (input_vectors, all) = input_vectors(experiment);
     let (mut rows, mut tried) = (study.rows(experiment)?, 1);
     for inputs in input_vectors {
@@ -125,25 +152,13 @@ pub(crate) fn harden(catalogue: &Catalogue, args: &HardenArgs) -> Result<u8, Fai
     }
     rows.sort_by_key(Row::cost_bits);
     let cheapest_sufficient = rows.iter().position(|row| row.failure().high <= mission.target);
-    let hardened = Comparison {
+    Ok(Comparison {
         catalogue,
         experiment,
         mission,
         rows,
         cheapest_sufficient,
         tried: (tried, all),
-    };
-    print(&match args.format {
-        OutputFormat::Json => format!("{}\n", hardened.json()),
-        OutputFormat::Text => hardened.text(args.quiet)?,
-    })?;
-    if let Some(path) = &args.svg {
-        write(path, hardened.svg().as_bytes())?;
-    }
-    Ok(match cheapest_sufficient {
-        Some(_) => exit::AS_EXPECTED,
-        None if hardened.is_inconclusive() => exit::INCONCLUSIVE,
-        None => exit::SAFETY,
     })
 }
 

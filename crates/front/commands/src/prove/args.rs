@@ -4,6 +4,11 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use quorate::internal::Resources;
+use quorate_terminal::units::{read_bytes, read_time};
+
+use crate::failure::Failure;
+use crate::limits;
 
 use quorate_terminal::output::OutputFormat;
 
@@ -213,4 +218,11 @@ pub(crate) struct VerifyArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
     pub(crate) format: OutputFormat,
+}
+
+impl ProofOutputArgs {
+    /// Lets the budget begin to run.
+    pub(super) fn start_budget(&self) -> Result<Resources, Failure> {
+        Ok(limits::start(Some(read_time(&self.budget)?), Some(read_bytes(&self.memory)?)))
+    }
 }

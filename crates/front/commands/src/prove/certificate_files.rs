@@ -1,66 +1,67 @@
 //! Writes certificates of solvability or impossibility to files, and implements `prove verify`,
 //! which checks them.
 
-use std::io::{BufReader, BufWriter, Write};
 use std::path::Path;
 
 use quorate::all_sizes::Verified;
-use quorate::{all_sizes, ballot_certificate};
+use quorate::ballot_certificate::CertificateFile;
+use quorate::internal::Format;
+use quorate::{Saved, all_sizes, ballot_certificate};
+use quorate_files::{NewFile, read_text};
 use quorate_prover::{Answer, Certificate, Question};
 use quorate_terminal::command_error::exit;
-use quorate_terminal::output::{OutputFormat, print};
+use quorate_terminal::output::{OutputArgs, OutputFormat, print};
 use quorate_terminal::text::plural;
 use serde_json::{Value as Json, json};
 
 use super::args::VerifyArgs;
+use crate::commands::answer;
 use crate::failure::Failure;
 use crate::interpreter::Protocols;
 
-/// The maximum size of a proof certificate file that is read, in bytes.
+/// The maximum size of a certificate, in bytes.
 const BYTES_MAX: u64 = 4 << 30;
 
-fn read(path: &Path) -> Result<Certificate, Failure> {
-    let name = path.display();
-    let file = std::fs::File::open(path)
-        .map_err(|error| Failure::file(format!("{name} cannot be read: {error}")))?;
-    if file.metadata().is_ok_and(|data| data.len() > BYTES_MAX) {
-        return Err(Failure::file(format!("{name} is too large to be a certificate")));
-    }
-    serde_json::from_reader(BufReader::new(file)).map_err(|error| {
-        Failure::file(format!(
-            "{name}: this is not a certificate: {error}. If an older version wrote it, run \
-             `quorate prove` with --certificate again"
-        ))
-    })
+pub(super) fn write(path: &Path, certificate: &Certificate) -> Result<(), Failure> {
+    let written = NewFile::create(path).and_then(|mut file| {
+        match &certificate.answer {
+            // Pretty-print impossibility certificates, which people also read.
+            Answer::Impossible { .. } => serde_json::to_writer_pretty(&mut file, certificate)?,
+            Answer::Solvable { .. } => serde_json::to_writer(&mut file, certificate)?,
+        }
+        file.commit()
+    });
+    Ok(written.map_err(quorate::Error::writing(path))?)
 }
 
-pub(super) fn write(path: &Path, certificate: &Certificate) -> Result<(), Failure> {
-    let failed = |error: &dyn std::fmt::Display| {
-        Failure::file(format!("{} cannot be written: {error}", path.display()))
-    };
-    let file = std::fs::File::create(path).map_err(|error| failed(&error))?;
-    let mut file = BufWriter::new(file);
-    match &certificate.answer {
-        // Pretty-print impossibility certificates, which people also read.
-        Answer::Impossible { .. } => serde_json::to_writer_pretty(&mut file, certificate),
-        Answer::Solvable { .. } => serde_json::to_writer(&mut file, certificate),
-    }
-    .map_err(|error| failed(&error))?;
-    file.flush().map_err(|error| failed(&error))
+fn no_certificate(path: &Path, why: &serde_json::Error) -> Failure {
+    Failure::file(format!("{}: this is not a certificate: {why}", path.display()))
 }
 
 pub(super) fn verify(mut protocols: Protocols<'_>, args: &VerifyArgs) -> Result<u8, Failure> {
-    let (text, mut json) = match all_sizes::verify(&protocols.catalogue, &args.file) {
-        Some(verified) => of_all_sizes(verified?),
-        None => match ballot_certificate::CertificateFile::read(&args.file).transpose()? {
-            Some(file) => {
-                of_all_ballots(&match protocols.load(file.protocol(), file.protocol())? {
+    let path = &*args.file;
+    let content = read_text(path, BYTES_MAX).map_err(quorate::Error::from)?;
+    let format = Format::of(&content).map_err(|why| no_certificate(path, &why))?;
+
+    let (text, mut json) = match &*format.schema {
+        all_sizes::SCHEMA => match all_sizes::verify(&protocols.catalogue, path, &content)? {
+            Saved::Current(verified) => of_all_sizes(verified),
+            Saved::Outdated(question) => return prove_anew(protocols, args, *question),
+        },
+        ballot_certificate::SCHEMA => match CertificateFile::read(path, &content)? {
+            Saved::Current(file) => {
+                let python = protocols.load(file.protocol(), file.protocol(), Some(path))?;
+                of_all_ballots(&match python {
                     Some(python) => python.verify(&protocols.catalogue, &file)?,
                     None => file.verify(&protocols.catalogue)?,
                 })
             }
-            None => of_one_size(&args.file)?,
+            Saved::Outdated(question) => return prove_anew(protocols, args, *question),
         },
+        _ => {
+            format.check(path, quorate_prover::SCHEMA, quorate_prover::VERSION)?;
+            of_one_size(path, &content)?
+        }
     };
     json["schema"] = "quorate/verdict".into();
     json["version"] = 1.into();
@@ -72,9 +73,30 @@ pub(super) fn verify(mut protocols: Protocols<'_>, args: &VerifyArgs) -> Result<
     Ok(exit::AS_EXPECTED)
 }
 
+/// Answers the question of a certificate whose engine has changed. Nothing else of it is trusted.
+fn prove_anew(
+    mut protocols: Protocols<'_>,
+    args: &VerifyArgs,
+    question: quorate::Question,
+) -> Result<u8, Failure> {
+    let note = format!(
+        "The prover has changed since {} was written, so its question was answered anew. For a new \
+         certificate: {} --certificate FILE",
+        args.file.display(),
+        question.command()
+    );
+    let output = OutputArgs { format: args.format, ..OutputArgs::default() };
+    answer(question, &output, &[], |question| {
+        let (verdict, mut notes) = protocols.ask_for(question, Some(&args.file))?;
+        notes.push(note);
+        Ok((verdict, notes))
+    })
+}
+
 /// Checks a certificate of `prove`, and says what it shows.
-fn of_one_size(path: &Path) -> Result<(String, Json), Failure> {
-    let certificate = read(path)?;
+fn of_one_size(path: &Path, content: &str) -> Result<(String, Json), Failure> {
+    let certificate: Certificate =
+        serde_json::from_str(content).map_err(|why| no_certificate(path, &why))?;
     let refused = |why| Failure::file(format!("{}: refused: {why}", path.display()));
     let checked = quorate_prover::verify(&certificate).map_err(refused)?.checked;
     let (verdict, what) = match certificate.answer {

@@ -14,7 +14,7 @@ use quorate_prover::{
 use quorate_terminal::file_io::check_output;
 use quorate_terminal::output::{OutputFormat, colour, print};
 use quorate_terminal::text::quoted;
-use quorate_terminal::units::{read_bytes, read_time};
+use quorate_terminal::units::read_bytes;
 
 use super::args::{
     AsynchronyArgs, CommunicationModel, ProofOutputArgs, RoundsArgs, TraitorsArgs, TwoArmiesArgs,
@@ -22,6 +22,7 @@ use super::args::{
 use super::loss_patterns::read_loss;
 use super::report::{ProofRequest, ProofResult};
 use crate::failure::Failure;
+use crate::limits::within;
 
 /// The largest number of processes that `prove` accepts.
 const N_MAX: u16 = 12;
@@ -172,21 +173,23 @@ fn prove_and_report(
             let _ = write!(request.line, " --{option} {}", quoted(given));
         }
     }
-    let budget = read_time(&output.budget)?;
+    let resources = output.start_budget()?;
     let bytes = usize::try_from(read_bytes(&output.memory)?).unwrap_or(usize::MAX);
     let mut files: Vec<&Path> = Vec::new();
     for path in [&output.certificate, &output.svg, &output.graph].into_iter().flatten() {
         check_output(path, &files)?;
         files.push(path);
     }
+
     let started = Instant::now();
-    let limits = ProofSearchLimits { deadline: started.checked_add(budget), bytes };
-    let proof = match whole {
+    let limits = ProofSearchLimits { deadline: resources.deadline(), bytes };
+    let proof = within(&resources, "the search has not ended", || match whole {
         true => prove_by(request.question, ExecutionsExamined::Whole, limits)
             .and_then(|proof| proof.ok_or(SearchStopped::Inconclusive)),
         false => prove(request.question, limits),
-    };
+    });
     let seconds = started.elapsed().as_secs_f64();
+
     if let (Ok(proof), Some(path)) = (&proof, &output.certificate) {
         let certificate = Certificate::new(request.question, proof.answer.clone());
         super::certificate_files::write(path, &certificate)?;

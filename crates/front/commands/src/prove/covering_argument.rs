@@ -23,6 +23,7 @@ use serde_json::{Value as Json, json};
 use super::args::{ExpectedSolvability, ProofOutputArgs, TraitorsArgs};
 use super::picture::{CoveringRingGroup, ring_svg};
 use crate::failure::Failure;
+use crate::limits::within;
 
 /// Two adjacent correct groups in the ring of the covering argument: which of groups A, B and C is
 /// Byzantine, and which copy of each group is used.
@@ -91,7 +92,8 @@ pub(super) fn covering(
     }
     question.subject.rounds = args.rounds.map(Into::into);
     question.subject.require = ring_requirements(descriptor.problem, protocol)?;
-    let covered = run_in_ring(&Experiment::new(catalogue, &question)?)?;
+    let run = || run_in_ring(&Experiment::new(catalogue, &question)?);
+    let covered = within(&args.output.start_budget()?, "the run has not ended", run)?;
     if covered.violated().is_none() {
         return Err(Failure::internal(format!("{protocol} breaks nowhere in the ring")));
     }

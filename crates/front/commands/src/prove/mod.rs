@@ -18,11 +18,10 @@ use quorate_terminal::output::OutputArgs;
 use serde_json::json;
 
 use self::args::{AsynchronyArgs, ProofOutputArgs, Theorem};
-use crate::commands::answer;
+use crate::commands::answer_from;
 use crate::failure::Failure;
 use crate::interpreter::Protocols;
 use crate::question_args::with_keys;
-use crate::report::Answer;
 pub(crate) use args::ProveArgs;
 
 /// Executes the `prove` command and returns its exit code.
@@ -62,5 +61,5 @@ fn bivalent_run(
     let question =
         with_keys(Question::open(catalogue, protocol)?, keys)?.timing(Timing::Asynchronous);
     let output = OutputArgs { format, svg, quiet, verbose, ..OutputArgs::default() };
-    Answer::new(&answer(catalogue, &question, &output)?).present(&output)
+    answer_from(catalogue, question, &output)
 }

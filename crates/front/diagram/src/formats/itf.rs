@@ -24,6 +24,8 @@ const FORMAT_URL: &str = "https://apalache-mc.org/docs/adr/015adr-trace.html";
 /// A timed run has `time` (in ticks) in place of `round`, and `down`, the set of crashed processes.
 /// If its model has clocks, `clock` is what the clock of the event's process shows, in ticks.
 ///
+/// A run with a cycle has `loop`, the index of the first state that repeats for ever.
+///
 /// Events that name a process outside the group are omitted, which the description notes.
 pub fn itf(trace: &Trace) -> String {
     let scene = TraceIndex::new(trace);
@@ -34,6 +36,7 @@ pub fn itf(trace: &Trace) -> String {
     let mut decided: BTreeMap<u16, String> = BTreeMap::new();
     let mut down: BTreeSet<u16> = BTreeSet::new();
     let mut states = Vec::new();
+    let mut first_of_loop = None;
     for (at, event) in trace.events.iter().enumerate().filter(|(_, event)| scene.is_valid(event)) {
         match &event.kind {
             EventKind::State { fields, .. } => {
@@ -50,6 +53,9 @@ pub fn itf(trace: &Trace) -> String {
                 down.remove(&event.process);
             }
             _ => {}
+        }
+        if scene.cycle_start().is_some_and(|start| start <= scene.when(at)) {
+            first_of_loop.get_or_insert(states.len());
         }
         let (clock, down) = match scene.time {
             Some(_) => {
@@ -72,9 +78,16 @@ pub fn itf(trace: &Trace) -> String {
             by_process(&decided),
         ));
     }
+
+    // If nothing happens in the cycle, the last state repeats for ever.
+    let last = states.len().checked_sub(1).filter(|_| scene.cycle_start().is_some());
+    let repeats = match first_of_loop.or(last) {
+        Some(index) => format!(",\n\"loop\":{index}"),
+        None => String::new(),
+    };
     format!(
         "{{\"#meta\":{},\n\"params\":[],\n\
-         \"vars\":[{}],\n\"states\":[\n{}\n]}}\n",
+         \"vars\":[{}],\n\"states\":[\n{}\n]{repeats}}}\n",
         meta(&scene),
         vars(&scene),
         states.join(",\n")

@@ -55,7 +55,8 @@ pub fn shiviz(trace: &Trace) -> String {
     let scene = TraceIndex::new(trace);
     let mut clocks: BTreeMap<ShivizHost, VectorClock> = BTreeMap::new();
     let mut sent: BTreeMap<u32, VectorClock> = BTreeMap::new();
-    let mut out = String::new();
+    // ShiViz reads two patterns from the first lines of a file, and has defaults for empty ones.
+    let mut out = String::from("\n\n");
     for (at, event) in trace.events.iter().enumerate().filter(|(_, event)| scene.is_valid(event)) {
         let host = ShivizHost::of(&scene, event);
         let clock = clocks.entry(host).or_default();

@@ -35,7 +35,7 @@ pub(super) fn simplest(runs: &Runs<'_>, mut plan: RunPlan, index: usize) -> RunP
     let mut events = 0;
     let mut try_instead = |plan: &mut RunPlan, simpler: RunPlan| {
         let is_allowed = !has_adjacent_pauses(&simpler) && scripted.are_in(&simpler);
-        if !is_allowed || events > ATTEMPT_EVENTS_MAX || runs.session().is_nearly_overdue() {
+        if !is_allowed || events > ATTEMPT_EVENTS_MAX || runs.runner.experiment.is_overdue() {
             return false;
         }
         let checked = simulator.run(&simpler, EVENTS_MAX);

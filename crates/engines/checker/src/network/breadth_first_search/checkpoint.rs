@@ -3,12 +3,14 @@
 //! The file is a sequence of 64-bit words: a magic number, the format and program versions, and the
 //! question; then the interner's call log (`logged_interner.rs`), the visited fingerprints, the
 //! parent logs, the frontier, and the results of the layer's finished chunks; and finally a
-//! checksum that detects any single changed word. It is written to a temporary file and renamed, so
-//! the previous checkpoint survives until the new one is complete.
+//! checksum that detects any single changed word. The previous checkpoint survives until the new one
+//! is complete.
 
 use std::fs::File;
-use std::io::{self, BufReader, BufWriter, ErrorKind, Read, Write};
+use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
+
+use quorate_files::NewFile;
 
 use super::frontier::{FrontierChunk, ParentPointerLog};
 use crate::network::model::fingerprint::{Fingerprint, mix64};
@@ -48,7 +50,9 @@ pub enum CheckpointError {
     Unreadable(ErrorKind),
     /// The file is not a checkpoint, is truncated, or fails its checksum.
     Corrupt,
-    /// The checkpoint was written by another version of the program, given here.
+    /// The checkpoint has a later format than this program knows.
+    LaterFormat,
+    /// Another version of the program has written the checkpoint, for the problem described here.
     OtherVersion(String),
     /// The checkpoint belongs to a different model-checking problem, described here.
     OtherQuestion(String),
@@ -94,7 +98,7 @@ impl std::fmt::Debug for Checkpoint {
 }
 
 /// A writer of checkpoint data as 64-bit words, which maintains their running checksum.
-pub(crate) struct CheckpointWriter<W = BufWriter<File>> {
+pub(crate) struct CheckpointWriter<W = NewFile> {
     file: W,
     checksum: u64,
 }
@@ -194,27 +198,14 @@ pub(crate) fn write(
     checkpoint_file: &CheckpointFile,
     fill: impl FnOnce(&mut CheckpointWriter) -> io::Result<()>,
 ) -> io::Result<()> {
-    let mut name = checkpoint_file.path.file_name().unwrap_or_default().to_os_string();
-    name.push(".part");
-    let temporary = checkpoint_file.path.with_file_name(name);
-    let written = || {
-        let mut out =
-            CheckpointWriter { file: BufWriter::new(File::create(&temporary)?), checksum: 0 };
-        out.words(&[MAGIC, VERSION])?;
-        out.bytes(env!("CARGO_PKG_VERSION").as_bytes())?;
-        out.bytes(checkpoint_file.question.as_bytes())?;
-        fill(&mut out)?;
-        let checksum = out.checksum;
-        out.word(checksum)?;
-        out.file.flush()?;
-        out.file.get_ref().sync_all()?;
-        std::fs::rename(&temporary, &checkpoint_file.path)
-    };
-    let done = written();
-    if done.is_err() {
-        let _ = std::fs::remove_file(&temporary);
-    }
-    done
+    let mut out = CheckpointWriter { file: NewFile::create(&checkpoint_file.path)?, checksum: 0 };
+    out.words(&[MAGIC, VERSION])?;
+    out.bytes(env!("CARGO_PKG_VERSION").as_bytes())?;
+    out.bytes(checkpoint_file.question.as_bytes())?;
+    fill(&mut out)?;
+    let checksum = out.checksum;
+    out.word(checksum)?;
+    out.file.commit()
 }
 
 /// A reader of checkpoint data as 64-bit words. Its methods return `None` on truncated or malformed
@@ -397,14 +388,19 @@ pub fn read_checkpoint(checkpoint_file: &CheckpointFile) -> Result<Checkpoint, C
         .ok_or(CheckpointError::Corrupt)?;
     let file = BufReader::new(File::open(&checkpoint_file.path).map_err(unreadable)?);
     let mut file = CheckpointReader { file, left };
-    if (file.word(), file.word()) != (Some(MAGIC), Some(VERSION)) {
+    let (Some(MAGIC), Some(version)) = (file.word(), file.word()) else {
         return Err(CheckpointError::Corrupt);
+    };
+    if version > VERSION {
+        return Err(CheckpointError::LaterFormat);
     }
+
+    // Every format begins with these two texts, so that its search can be made anew.
     let build = file.text().ok_or(CheckpointError::Corrupt)?;
-    if build != env!("CARGO_PKG_VERSION") {
-        return Err(CheckpointError::OtherVersion(build));
-    }
     let question = file.text().ok_or(CheckpointError::Corrupt)?;
+    if version < VERSION || build != env!("CARGO_PKG_VERSION") {
+        return Err(CheckpointError::OtherVersion(question));
+    }
     if question != checkpoint_file.question {
         return Err(CheckpointError::OtherQuestion(question));
     }
