@@ -59,7 +59,9 @@ def test_a_trace_is_drawn_whatever_has_become_of_its_class(folder, code, why):
     if code is None:
         file.unlink()
     else:
-        file.write_text(file.read_text().replace("is_done", "is_over") if code == "changed" else code)
+        file.write_text(
+            file.read_text().replace("is_done", "is_over") if code == "changed" else code
+        )
 
     done = quorate("replay", "python-cycle.jsonl", "--svg", "run.svg", cwd=folder)
 
