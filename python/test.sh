@@ -37,7 +37,7 @@ test_with() {
     "$1" -m venv "$environment"
     "$environment/bin/pip" install --quiet --no-compile "$scratch"/*.whl \
         --constraint tests/requirements.txt attrs pytest pytest-xdist
-    "$environment/bin/pytest" --quiet tests/test_{coverage,empty_checks,identity,imports,source}.py \
+    "$environment/bin/pytest" --quiet tests/test_{confined_solutions,coverage,empty_checks,identity,imports,source}.py \
         tests/test_protocols.py::test_a_traitor_keeps_signed_bodies_apart_that_compare_equal \
         "tests/test_book.py::test_a_page_does_what_it_shows[tutorials/check-a-design.md]"
 }

@@ -22,7 +22,8 @@ from ._awaitables import gather, quorum, sleep, spawn, timeout, until
 from ._ballots import Ballot
 from ._counts import Count, Votes
 from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError, UnfinishedError
-from ._grading import Grade, TestResult, grade, homework_tests
+from ._grades import Grade, TestResult
+from ._grading import grade, homework_tests
 from ._instants import Clocks, Instant
 from ._options import (
     CheckOptions,

@@ -10,21 +10,19 @@ from __future__ import annotations
 
 import dataclasses
 import difflib
+import json
 import os
 import sys
 from pathlib import Path
 from typing import Any
 
+from . import _core
 from ._api import Rounds
 from ._errors import Error, FileError
 from ._loading import load
+from ._printable import printable_line
 from ._problems import PROBLEMS, default_promises
 from ._subject import Subject
-
-if sys.version_info >= (3, 11):
-    import tomllib
-else:
-    import tomli as tomllib
 
 #: The keys of an assignment, with their defaults.
 _KEYS: dict[str, Any] = {
@@ -91,6 +89,8 @@ class Test:
 class Assignment:
     """A validated assignment."""
 
+    #: The absolute path of its file.
+    path: str
     title: str
     in_rounds: bool
     #: What replaces the declarations of a solution.
@@ -133,6 +133,10 @@ def _is_number(value: Any) -> bool:
     return type(value) in (int, float) and 0 <= value < 1e9
 
 
+def _shown(value: Any) -> str:
+    return _core.excerpt(repr(value))
+
+
 def _read_test(table: Any, where: str) -> Test:
     """Reads one `[[test]]`. The keys that are not taken out here are the options of its command."""
     items = table.items() if isinstance(table, dict) else ()
@@ -149,11 +153,11 @@ def _read_test(table: Any, where: str) -> Test:
 
     command = options.pop("command", "check")
     if command not in ("check", "sweep", "run"):
-        raise FileError(f'{where}: command is "check", "sweep" or "run", not {command!r}')
+        raise FileError(f'{where}: command is "check", "sweep" or "run", not {_shown(command)}')
 
     expect = options.pop("expect", None)
     if expect not in (None, "violated", "no-violation"):
-        raise FileError(f'{where}: expect is "violated" or "no-violation", not {expect!r}')
+        raise FileError(f'{where}: expect is "violated" or "no-violation", not {_shown(expect)}')
     # A guided search is not exhaustive, so it cannot be asked for a proof.
     if expect is None and "guided" in options:
         expect = "no-violation"
@@ -171,16 +175,21 @@ def _read_test(table: Any, where: str) -> Test:
         raise FileError(f'{where}: write randomised = true, beside command = "sweep"')
     if "budget" in options:
         raise FileError(f"{where}: with a budget, points depend on the load: use guided or runs")
+    name = printable_line(name)
     return Test(name, points, command, expect, max_rounds, max_messages, is_randomised, options)
 
 
 def _read_properties(path: Path, name: str, in_rounds: bool) -> type:
     """Loads the teacher's class from the file `name`, which is relative to the assignment."""
+    usual_path = sys.path.copy()
     try:
         cls = load(str(path.parent / name), None)
         Subject(cls, name)  # This refuses a predicate with a wrong name.
     except Error as error:
         raise FileError(f"{path}: properties: {error}") from None
+    finally:
+        # Solutions may lie in the same folder, and no later import may find one of them.
+        sys.path[:] = usual_path
     if issubclass(cls, Rounds) != in_rounds:
         raise FileError(f"{path}: {cls.__name__} in {name} is written for the other model")
     return cls
@@ -191,7 +200,7 @@ def _check_entry(key: str, value: Any, where: str) -> None:
     if key not in _KEYS:
         near = difflib.get_close_matches(key, _KEYS, 1)
         hint = f"; did you mean {near[0]}?" if near else ""
-        raise FileError(f"{where}: {key} is not a key of an assignment{hint}")
+        raise FileError(f"{where}: {_core.excerpt(key)} is not a key of an assignment{hint}")
 
     expected = type(_KEYS[key])
     if expected is int:
@@ -205,14 +214,7 @@ def _check_entry(key: str, value: Any, where: str) -> None:
 
 def read_assignment(path: str | os.PathLike[str]) -> Assignment:
     """Reads and validates a file. Raises `FileError` if it cannot be read or is no assignment."""
-    try:
-        with open(path, "rb") as file:
-            stated = tomllib.load(file)
-    except OSError as error:
-        raise FileError(f"{path} cannot be read: {error.strerror}") from None
-    except ValueError as error:
-        raise FileError(f"{path}: {error}") from None
-
+    stated = json.loads(_core.read_assignment(path))
     for key, value in stated.items():
         _check_entry(key, value, f"{path}")
     has_properties = "properties" in stated
@@ -247,6 +249,7 @@ def read_assignment(path: str | os.PathLike[str]) -> Assignment:
     if table["megabytes"] < MEGABYTES_MIN:
         raise FileError(f"{path}: megabytes must be at least {MEGABYTES_MIN}, for Python itself")
     return Assignment(
+        path=os.path.abspath(path),
         title=table["title"],
         in_rounds=in_rounds,
         overrides=overrides,

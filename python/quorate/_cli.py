@@ -1,7 +1,7 @@
 """The entry points of the commands `quorate` and `quorate-test`.
 
-The programs in Rust parse every command line but that of `quorate grade`. If a command names a
-Python file, they call back into this module to load it.
+The programs in Rust parse every command line but that of `quorate grade` for solutions in Python.
+If a command names a Python file, they call back into this module to load it.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ import sys
 import sysconfig
 from collections.abc import Iterator
 
-from . import _core, _grading
-from ._errors import Error, UnfinishedError
+from . import _core, _grading_command
+from ._errors import UnfinishedError, exit_code_and_text
 from ._loading import load
 from ._subject import Subject
 
@@ -51,7 +51,7 @@ def _time_limit(file: str) -> Iterator[None]:
 
 def _load(reference: str, name: str, arguments: list[str]) -> Subject:
     """Loads `FILE.py` or `FILE.py:CLASS` for a command. The verdict will call it `name`."""
-    if reference.endswith(".py"):
+    if reference.lower().endswith(".py"):
         file = reference
         class_name = ""
     else:
@@ -70,10 +70,11 @@ def _load(reference: str, name: str, arguments: list[str]) -> Subject:
 
 def _run(arguments: list[str]) -> int:
     """Passes the arguments to the grader or to the program in Rust, and returns its exit code."""
-    if arguments[:1] == ["grade"]:
-        return _grading.main(arguments[1:])
-    if arguments[:2] == ["help", "grade"]:
-        return _grading.main(["--help"])
+    # The help of the package's grader also covers links.
+    if arguments[:2] in (["help", "grade"], ["grade", "--help"], ["grade", "-h"]):
+        return _grading_command.main(["--help"])
+    if arguments[:1] == ["grade"] and _core.is_homework_in_python(arguments[1:]):
+        return _grading_command.main(arguments[1:])
 
     _prepare_for_rust()
     load_subject = functools.partial(_load, arguments=arguments)
@@ -86,9 +87,10 @@ def main() -> int:
     """Runs the command `quorate`, and returns its exit code."""
     try:
         return _run(sys.argv[1:])
-    except Error as error:
-        print(f"quorate: {error}", file=sys.stderr)
-        return error.exit_code
+    except Exception as error:
+        code, text = exit_code_and_text(error)
+        _core.print_error(f"quorate: {text}\n")
+        return code
     except KeyboardInterrupt:
         return 130
 

@@ -9,7 +9,6 @@ A *subject* is a user's class that has been read and validated (`_subject.py`).
 
 from __future__ import annotations
 
-import contextlib
 import dataclasses
 import json
 import os
@@ -22,6 +21,7 @@ from typing import Any, TypeVar
 
 from . import _core
 from ._errors import Cancelled, Place, QuestionError, UnfinishedError, innermost_place
+from ._printable import printable_line
 from ._subject import Subject
 from ._verdict import Verdict
 
@@ -81,7 +81,7 @@ class _ProgressLine:
     def show(self, text: str) -> None:
         seconds = time.monotonic() - self.started
         if self.is_watched and seconds > 1 and text:
-            self.write(f"{text} [{seconds:.0f} s]")
+            self.write(f"{printable_line(text)} [{seconds:.0f} s]")
 
     def write(self, line: str) -> None:
         """Overwrites the line on the screen. An empty `line` erases it."""
@@ -94,11 +94,13 @@ def supervise(
     work: Callable[[], T],
     engine: _core.Engine,
     clean_up: Callable[[BaseException | None], None] | None = None,
+    watchdog: Callable[[_core.Engine], None] | None = None,
 ) -> T:
     """Does `work` on another thread, and returns its result or raises its exception.
 
-    If this thread is interrupted meanwhile, as by Ctrl-C, it stops the engine first. It calls
-    `clean_up` at the end, with the exception if any, before any other check can begin.
+    If this thread is interrupted meanwhile, as by Ctrl-C or by an exception of `watchdog`, it stops
+    the engine first. It calls `clean_up` at the end, with the exception if any, before any other
+    check can begin.
     """
     # The outer check holds the lock, so the inner one would wait for ever.
     if _is_in_handler(sys._getframe()):
@@ -124,6 +126,8 @@ def supervise(
         try:
             while not done.wait(0.1):
                 line.show(engine.progress())
+                if watchdog:
+                    watchdog(engine)
         finally:
             line.write("")
             if not done.is_set():
@@ -199,13 +203,18 @@ def _as_json(key: str, value: Any) -> Any:
 def verdict_of(subject: Subject | None, work: Callable[[_core.Engine], dict[str, Any]]) -> Verdict:
     """Does `work` on an engine that knows `subject` beside the built-in protocols."""
     engine = _core.Engine(subject)
+    if subject is None:
+        return Verdict(**supervise(lambda: work(engine), engine))
 
     def work_on_engine() -> dict[str, Any]:
-        with subject.outside.hiding_refused_finalisers() if subject else contextlib.nullcontext():
+        with subject.outside.hiding_refused_finalisers():
             return work(engine)
 
-    forms = supervise(work_on_engine, engine, subject.close if subject else None)
-    return Verdict(**forms, traceback=subject.traceback if subject else None)
+    try:
+        forms = supervise(work_on_engine, engine, subject.close, subject.watchdog)
+    finally:
+        subject.has_run_out_of_time = engine.has_run_out_of_time()
+    return Verdict(**forms, traceback=subject.traceback)
 
 
 def ask(

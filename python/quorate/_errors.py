@@ -10,7 +10,11 @@ import linecache
 import os
 import sys
 import sysconfig
+import traceback
 from types import FrameType
+
+from . import _core
+from ._printable import printable, printable_line
 
 Place = tuple[str, int]
 """A file and a line of it."""
@@ -64,6 +68,10 @@ class Error(Exception):
 
     exit_code = 70
 
+    def __str__(self) -> str:
+        """Returns the message. It may quote a user's text, which must not act on a terminal."""
+        return printable(super().__str__())
+
 
 class QuestionError(Error, ValueError):
     """An option of a check is unknown or invalid, or the options do not fit together."""
@@ -97,10 +105,10 @@ class ProtocolError(Error):
 
     def __str__(self) -> str:
         if self.filename is None or not self.lineno:
-            return self.message
-        source = linecache.getline(self.filename, self.lineno).strip()
+            return printable(self.message)
+        source = _core.excerpt(printable(linecache.getline(self.filename, self.lineno).strip()))
         text = f"{os.path.basename(self.filename)}:{self.lineno}: {self.message}"
-        return f"{text}\n    {source}" if source else text
+        return printable(f"{text}\n    {source}" if source else text)
 
 
 class NeedsReplay(ProtocolError):
@@ -136,6 +144,18 @@ def public_error(error: Exception) -> Error | None:
     if is_ours and not isinstance(error, Error):
         return InternalError(f"Quorate has not handled its own {kind.__name__}. Please report it.")
     return None
+
+
+def exit_code_and_text(error: BaseException) -> tuple[int, str]:
+    """Returns how an exception ends a command. Rust calls it too."""
+    if isinstance(error, Error):
+        return error.exit_code, str(error)
+
+    # The package has not meant to raise it. Its place is enough to find the defect.
+    what = _core.excerpt(printable_line(f"{type(error).__name__}: {error}"))
+    for frame, line in list(traceback.walk_tb(error.__traceback__))[-1:]:
+        what += f" ({printable_line(os.path.basename(frame.f_code.co_filename))}:{line})"
+    return InternalError.exit_code, f"Quorate has a defect; please report this: {what}"
 
 
 def from_core(code: int, text: str) -> Error:

@@ -1,43 +1,47 @@
-"""Grades one student's solution, in a process of its own: `ASSIGNMENT SOLUTION RESULTS`.
+"""The code of a worker: it gives up all that a solution must not have, and then grades one.
 
-It writes one line of JSON for each test, so that finished tests count if the process is killed.
+It gets its job as JSON on standard input, and answers on standard output (`_grading_messages.py`).
+The first message says whether the worker is ready, and is sent before the solution is loaded. Then
+one follows for each test, so that finished tests count if the process is killed.
 
-A test is *failed* if the solution is wrong, and *refused* if Quorate cannot check the solution as
-it is written. The *basics* are runs without faults that every solution must pass before it gets
-any points. An assignment with *properties* states its problem by a class of the teacher, from
-which the solution inherits.
+The solution shares this interpreter. The kernel keeps it from the outside (decision 0089), but
+nothing can keep it from the memory of the worker. So the signatures and the search for replaced
+functions stop only a forgery that was not written against this very code.
 """
 
 from __future__ import annotations
 
-import inspect
 import json
 import math
+import os
+import signal
 import sys
-from collections.abc import Iterable, Iterator
-from pathlib import Path
+import sysconfig
+import tempfile
+import time
+import types
 from typing import Any
 
-from . import _engine
-from ._assignment import Assignment, Test, read_assignment
-from ._errors import Error, ProtocolError, UnfinishedError
-from ._inspection import Inspection
-from ._loading import load
-from ._roles import Role, declared
-from ._subject import Subject
-from ._values import Value
+from . import _core
+from ._assignment import Assignment, read_assignment
+from ._errors import exit_code_and_text
+from ._grader import results
+from ._grading_messages import GRADER_CHANGED, signed
 
-#: The best verdict that each command can give.
-_PASSING = {"check": "proved", "sweep": "no-violation", "run": "holds"}
+#: The largest file that a worker can write.
+FILE_BYTES_MAX = 100_000_000
 
-_NO_COIN = """not randomised: no run depends on the result of self.choose or self.common_coin
+#: What Python and the libraries of installed packages read.
+_OF_THE_SYSTEM = (
+    *("/lib", "/lib64", "/usr/lib", "/usr/lib64", "/usr/local/lib", "/etc/ld.so.cache"),
+    *("/usr/share/zoneinfo", "/dev/urandom"),
+)
 
-Without a coin, some fair run never decides (Fischer, Lynch, Paterson 1985).
-"""
+#: Where a check finds its open descriptors and its memory. The rest of /proc stays closed.
+_OF_THIS_PROCESS = ("/proc/self/fd", "/proc/self/statm", "/proc/self/smaps")
 
-
-class Failed(Exception):
-    """A test has failed. The arguments are the report and the picture."""
+#: A name, the module or class that has it, its value, and the code of that if it is a function.
+_Binding = tuple[str, Any, Any, types.CodeType | None]
 
 
 def limit_resources(assignment: Assignment) -> None:
@@ -45,228 +49,124 @@ def limit_resources(assignment: Assignment) -> None:
     if sys.platform != "win32":
         import resource
 
+        # This timer counts CPU time from now on, and its signal ends the process.
+        signal.signal(signal.SIGPROF, signal.SIG_DFL)
+        signal.setitimer(signal.ITIMER_PROF, assignment.seconds)
+
+        # A solution could switch the timer off, but cannot raise this limit in whole seconds.
+        seconds = math.ceil(time.process_time() + assignment.seconds)
         limits = {
-            resource.RLIMIT_CPU: math.ceil(assignment.seconds),
-            resource.RLIMIT_CORE: 0,
-            resource.RLIMIT_FSIZE: 100_000_000,
+            resource.RLIMIT_CPU: (seconds, seconds + 1),
+            resource.RLIMIT_CORE: (0, 0),
+            resource.RLIMIT_FSIZE: (FILE_BYTES_MAX, FILE_BYTES_MAX),
         }
         if sys.platform == "linux":
-            limits[resource.RLIMIT_DATA] = assignment.megabytes * 1_000_000
+            limits[resource.RLIMIT_DATA] = (assignment.megabytes * 1_000_000,) * 2
         for kind, limit in limits.items():
-            resource.setrlimit(kind, (limit, limit))
+            resource.setrlimit(kind, limit)
 
 
-def _with_stuck_coins(cls: Any) -> type:
-    """Returns a subclass that draws as often as the class, and always gets the first result."""
+def _confine() -> None:
+    """Confines this process to its folder. Raises `OSError` if the system cannot do that."""
+    # Any other folder on the path may be the teacher's, as with PYTHONPATH.
+    standard = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib"))
+    of_python = [
+        os.path.join(base, sys.platlibdir) for base in (sys.base_prefix, sys.base_exec_prefix)
+    ]
+    sys.path[:] = [
+        folder
+        for folder in sys.path
+        if folder.startswith((*standard, *of_python))
+        or os.path.basename(folder) in ("site-packages", "dist-packages")
+    ]
 
-    def choose(self: Any, options: Iterable[Any]) -> Any:
-        listed = sorted(options, key=repr) if isinstance(options, set | frozenset) else [*options]
-        cls.choose(self, listed)
-        return listed[0]
+    # A check reads the source of what is loaded, such as the teacher's properties.
+    modules = [vars(module) for module in sys.modules.values() if type(module) is types.ModuleType]
+    loaded = [module["__file__"] for module in modules if isinstance(module.get("__file__"), str)]
 
-    def common_coin(self: Any, toss: int) -> Value:
-        cls.common_coin(self, toss)
-        return Value(0)
+    # The kernel forgets the rule for a file of /proc once nobody has that file open.
+    for path in _OF_THIS_PROCESS:
+        if os.path.exists(path):
+            os.open(path, os.O_RDONLY)
 
-    members = {"choose": choose, "common_coin": common_coin, "__module__": cls.__module__}
-    return type(cls.__name__, (cls,), members)
-
-
-def _check_extends(cls: type, given: type) -> None:
-    """Fails unless a solution defines the abstract methods of `given`, and leaves it the rest.
-
-    The teacher's class records what happens and judges it. A solution that replaced those methods,
-    or touched their private attributes, could pass without solving the problem.
-    """
-    file = inspect.getfile(given)
-    origin = f"{given.__name__} in {Path(file).name}"
-    if not issubclass(cls, given):
-        raise Failed(f"This assignment asks for a subclass of {origin}.", None)
-
-    mentions = Inspection([cls]).attributes
-    for name, member in vars(given).items():
-        is_replaced = inspect.getattr_static(cls, name) is not member
-        if getattr(member, "__isabstractmethod__", False):
-            if not is_replaced:
-                wanted = f"def {name}{inspect.signature(member)}"
-                raise Failed(f"{cls.__name__} lacks a method. Write {wanted}.", None)
-            continue
-
-        if name.startswith("__"):
-            continue
-        if name.startswith("_"):
-            is_taken = is_replaced or any(place[0] != file for place in mentions[name])
-        else:
-            # Public data may be replaced, but no method.
-            is_taken = is_replaced and hasattr(member, "__get__")
-        if is_taken:
-            raise Failed(f"{name} belongs to {origin}. Use another name.", None)
-
-    if declared(cls, Role).keys() - declared(given, Role).keys():
-        raise Failed("A solution may not add processes with q.role.", None)
+    package = os.path.dirname(__file__)
+    readable = [*sys.path, *of_python, package, *loaded, *_OF_THE_SYSTEM, *_OF_THIS_PROCESS]
+    _core.confine_process(os.getcwd(), readable)
 
 
-class Grader:
-    """A loaded solution. The constructor and each method raise `Failed` if it is wrong."""
-
-    def __init__(self, assignment: Assignment, file: str) -> None:
-        self.assignment = assignment
-        self.file = file
-
-        given = assignment.properties
-        if given:
-            # The solution imports the very class that the assignment has loaded.
-            sys.modules[Path(inspect.getfile(given)).stem] = sys.modules[given.__module__]
-        try:
-            self.cls = load(file, None, prefer_subclass=True)
-        except ProtocolError as error:
-            # An error with a context is Python's own, such as a `SyntaxError`, and no refusal.
-            if error.__context__:
-                raise Failed(str(error), None) from None
-            raise
-        if given:
-            _check_extends(self.cls, given)
-
-        subject = Subject(self.cls, file, {**assignment.overrides, "bound": "n > f"})
-        if subject.in_rounds != assignment.in_rounds:
-            base = "Rounds" if assignment.in_rounds else "Protocol"
-            raise Failed(f"This assignment asks for a subclass of quorate.{base}.", None)
-        if subject.has_own_lies:
-            message = "A solution may not choose its traitors' lies."
-            advice = "Annotate the type of its messages."
-            raise Failed(str(ProtocolError(f"{message} {advice}", subject.head("lies"))), None)
-
-    def ask(self, command: str, options: dict[str, Any], passing: list[str]) -> tuple[Subject, Any]:
-        """Runs a command, whose verdict must be in `passing`. Returns its subject and its JSON."""
-        overrides, options = self.assignment.question(options)
-        subject = Subject(self.cls, self.file, overrides, is_check=command == "check")
-        verdict = _engine.ask(command, subject, options, as_commands=True)
-
-        expects_violation = passing == ["violated"]
-        if verdict.outcome not in passing:
-            wanted = "A violation was expected here.\n" if expects_violation else ""
-            raise Failed(f"{wanted}{verdict}\n", verdict.svg)
-
-        # A run that is cut off violates nothing, so a solution that never ends would pass a sweep.
-        if command == "sweep" and not expects_violation:
-            if verdict.json.get("sweep", {}).get("unsettled"):
-                raise Failed(f"inconclusive: some runs did not end\n\n{verdict}\n", None)
-        return subject, verdict.json
-
-    def run_without_faults(self, test: Test, inputs: Any) -> tuple[Subject, Any]:
-        """Makes one run in the size of a test, which must meet the requirements of the basics."""
-        kept = ("n", "f", "values", "set")
-        options = {key: value for key, value in test.options.items() if key in kept}
-
-        # Among generals, only the commander has an input.
-        if self.assignment.overrides["problem"] == "generals" and isinstance(inputs, list):
-            inputs = inputs[:1]
-        options["inputs"] = inputs
-        options["faults"] = "none"
-        # With a budget, an endless handler is named before the process is out of time.
-        options["budget"] = self.assignment.seconds / 2
-        options["require"] = self.assignment.basics
-        return self.ask("run", options, ["holds"])
-
-    def check_basics(self) -> None:
-        """Rules out silence and a constant decision, which would pass every test of safety."""
-        test = self.assignment.tests[0]
-        for value in (0, 1):
-            self.run_without_faults(test, [value] * test.options["n"])
-
-    def check_limits(self, test: Test) -> None:
-        """Fails if a run without faults takes more rounds or messages than a test allows."""
-        n = test.options["n"]
-        tried: list[Any]
-        if "inputs" in test.options:
-            tried = [test.options["inputs"]]
-        elif self.assignment.properties:
-            tried = [None]
-        else:
-            tried = [[0] * n, [1] * n, [process % 2 for process in range(n)]]
-
-        for inputs in tried:
-            subject, report = self.run_without_faults(test, inputs)
-            # In rounds, all that the class asks for count, even if it decides earlier.
-            rounds = subject.drivers[-1].rounds if subject.in_rounds else report["cost"]["rounds"]
-            costs = [
-                (rounds, test.max_rounds, "rounds"),
-                (report["cost"]["messages"], test.max_messages, "messages"),
-            ]
-            for used, limit, what in costs:
-                if limit is not None and used > limit:
-                    text = f"too costly: {used} {what} without faults, and {limit} are allowed\n"
-                    raise Failed(f"{text}\nreproduce: {report['reproduce']}\n", None)
-
-    def check_coin(self, test: Test, sweep: dict[str, Any]) -> None:
-        """Repeats a sweep with coins that are stuck. If they matter, some run is different."""
-        overrides, options = self.assignment.question({**test.options, "no-minimise": True})
-        subject = Subject(_with_stuck_coins(self.cls), self.file, overrides, is_check=False)
-        try:
-            stuck = _engine.ask("sweep", subject, options).json["sweep"]
-        except ProtocolError:
-            return  # A handler tosses until it gets another result.
-        if all(stuck[key] == sweep[key] for key in ("events", "rounds", "messages", "ms")):
-            raise Failed(_NO_COIN, None)
-
-    def check(self, test: Test) -> None:
-        """Makes one test of the assignment."""
-        if test.max_rounds is not None or test.max_messages is not None:
-            self.check_limits(test)
-
-        if test.expect == "violated":
-            passing = ["violated"]
-        elif test.expect:
-            passing = [_PASSING[test.command], test.expect]
-        else:
-            passing = [_PASSING[test.command]]
-        _, report = self.ask(test.command, test.options, passing)
-
-        if test.is_randomised:
-            self.check_coin(test, report["sweep"])
-
-
-def _result(error: Failed | Error) -> dict[str, Any]:
-    """Returns the result of a test that is not passed. An endless handler counts as failed."""
-    if isinstance(error, Failed):
-        return {"report": error.args[0], "svg": error.args[1]}
-    if isinstance(error, UnfinishedError):
-        return {"report": str(error)}
-    return {"report": f"refused: {error}", "refused": True}
-
-
-def results(assignment: Assignment, solution: str) -> Iterator[dict[str, Any]]:
-    """Makes the tests in this process, and yields the result of each."""
-    try:
-        grader = Grader(assignment, solution)
-        # A problem that the teacher's class states has no basics. Its first test takes their place.
-        if assignment.properties:
-            grader.check(assignment.tests[0])
-        else:
-            grader.check_basics()
-    except (Failed, Error) as error:
-        for _ in assignment.tests:
-            yield _result(error)
-        return
-
-    remaining = assignment.tests
+def _code_of_the_grader(assignment: Assignment) -> list[_Binding]:
+    """Lists the functions and classes on which the points rest, and the modules that they use."""
+    names = [name for name in sys.modules if name.startswith(f"{__package__}.")]
+    owners: list[Any] = [sys.modules[name] for name in [*names, "json", "hmac"]]
+    for module in owners.copy():
+        members = vars(module).values()
+        classes = [member for member in members if isinstance(member, type)]
+        owners += [cls for cls in classes if cls.__module__ == module.__name__]
     if assignment.properties:
-        yield {"passed": True}
-        remaining = remaining[1:]
+        owners += [cls for cls in assignment.properties.__mro__ if cls not in owners]
 
-    for test in remaining:
+    bindings: list[_Binding] = []
+    for owner in owners:
+        for key, value in vars(owner).items():
+            if callable(value) or isinstance(value, types.ModuleType | property):
+                code = value.__code__ if type(value) is types.FunctionType else None
+                bindings.append((key, owner, value, code))
+    return bindings
+
+
+def _prepare(job: dict[str, Any]) -> tuple[Assignment | None, dict[str, Any]]:
+    """Makes this process fit to run a solution. Returns the assignment and the first message."""
+    # The few variables that Python needed to start are not for the solution. The engines find the
+    # folder for their temporary files through one that `os.environ` does not show.
+    os.environ.clear()
+    tempfile.tempdir = os.getcwd()
+    os.putenv("TMPDIR", tempfile.tempdir)
+
+    try:
+        assignment = read_assignment(job["assignment"])
+        limit_resources(assignment)
+    except Exception as error:
+        return None, {"cannot_start": exit_code_and_text(error)[1]}
+
+    if not job["unconfined"]:
         try:
-            grader.check(test)
-            yield {"passed": True}
-        except (Failed, Error) as error:
-            yield _result(error)
+            _confine()
+        except OSError as error:
+            return None, {"cannot_confine": str(error)}
+
+    # From here on, the kernel ends this process with the grader, which may be gone already.
+    if sys.platform == "linux" and os.getppid() != job["grader"]:
+        return None, {"cannot_start": "the grader has ended"}
+    return assignment, {}
 
 
 def main() -> None:
-    """Grades the solution that the command line names. `_grading.py` starts it."""
-    assignment_file, solution, results_file = sys.argv[1:]
-    assignment = read_assignment(assignment_file)
-    limit_resources(assignment)
-    with open(results_file, "w", encoding="utf-8") as out:
-        for result in results(assignment, solution):
-            print(json.dumps(result), file=out, flush=True)
+    """Does the job that `_grading_process.py` has written to standard input."""
+    job = json.load(sys.stdin)
+    key = bytes.fromhex(job.pop("key"))
+
+    # What the solution prints is discarded.
+    out = open(os.dup(1), "wb")
+    nowhere = os.open(os.devnull, os.O_RDWR)
+    for descriptor in (0, 1, 2):
+        os.dup2(nowhere, descriptor)
+
+    assignment, first_message = _prepare(job)
+    out.write(signed(key, 0, first_message))
+    out.flush()
+    if assignment is None:
+        return
+
+    # This loop calls only local names, since the solution could replace any other.
+    bindings = _code_of_the_grader(assignment)
+    namespace_of, sign, end = vars, signed, os._exit
+    for number, result in enumerate(results(assignment, job["solution"]), 1):
+        for name, owner, value, code in bindings:
+            has_other_code = code is not None and value.__code__ is not code
+            if has_other_code or namespace_of(owner).get(name) is not value:
+                end(GRADER_CHANGED)
+        out.write(sign(key, number, result))
+        out.flush()
+
+    # The solution may have left a thread or a finaliser that never ends.
+    end(0)

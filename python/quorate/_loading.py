@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shlex
 import sys
 import traceback
 import types
@@ -93,12 +94,13 @@ def load(file: str, name: str | None, prefer_subclass: bool = False) -> type:
         candidates = [cls for cls in candidates if cls not in bases]
 
     if not candidates and "quorate_node" in vars(module):
-        raise FileError(f"{file} is an adapter: run `quorate check --node 'python3 {file}'`")
+        node = shlex.quote(shlex.join(["python3", file]))
+        raise FileError(f"{file} is an adapter: run `quorate check --node {node}`")
     if not candidates:
         raise FileError(f"{file} defines no subclass of quorate.Rounds or quorate.Protocol")
     if name is None and len(candidates) == 1:
         return candidates[0]
 
     problem = f"has no protocol {name}" if name else "has several protocols"
-    choices = " or ".join(f"{file}:{cls.__name__}" for cls in candidates)
+    choices = " or ".join(shlex.quote(f"{file}:{cls.__name__}") for cls in candidates)
     raise QuestionError(f"{file} {problem}: take {choices}")

@@ -31,6 +31,9 @@ elif TYPE_CHECKING:
 #: A class, or the name of a protocol or scenario of the catalogue.
 Examined = type[Rounds] | type[Protocol] | str
 
+#: The largest trace, as for the command `replay`.
+_TRACE_BYTES_MAX = 1 << 30
+
 
 @contextlib.contextmanager
 def _with_public_errors() -> Iterator[None]:
@@ -119,12 +122,10 @@ def run(
 
 def _protocol_of(path: str | os.PathLike[str]) -> str:
     """Returns the protocol that a trace names."""
+    header = _core.read_text(path, _TRACE_BYTES_MAX).partition("\n")[0]
     try:
-        with open(path, encoding="utf-8") as file:
-            return str(json.loads(file.readline())["protocol"])
-    except OSError as error:
-        raise FileError(f"{path} cannot be read: {error.strerror}") from None
-    except (ValueError, LookupError, TypeError):
+        return str(json.loads(header)["protocol"])
+    except (ValueError, LookupError, TypeError, RecursionError):
         raise FileError(f"{path} is not a trace: write one with the option trace") from None
 
 
@@ -147,7 +148,7 @@ def replay(
             raise QuestionError("this verdict shows no run")
         with tempfile.TemporaryDirectory() as folder:
             path = Path(folder, "run.jsonl")
-            path.write_text(run.trace, encoding="utf-8")
+            _core.write(path, run.trace.encode())
             return replay(protocol, path, **options)
 
     file = os.fspath(run)

@@ -71,6 +71,10 @@ class Subject(Declaration):
         #: The names of the roles that have opened a SQLite database, in any attempt.
         self.roles_with_sqlite: set[str] = set()
         self.outside = Outside()
+        #: What looks for a handler that does not return, in place of the watchdog of the engines.
+        self.watchdog: Callable[[_core.Engine], None] | None = None
+        #: Whether a limit on real time has ended a part of the check.
+        self.has_run_out_of_time = False
         #: Whether all code is watched for calls that reach the outside, and not only packages.
         self._watches_all_code = False
         self.histories = Histories()
@@ -355,7 +359,7 @@ class Subject(Declaration):
         files = set()
         for module in list(sys.modules.values()):
             file = str(getattr(module, "__file__", None))
-            if file.endswith((".py", ".pyc")) and not file.startswith(installed):
+            if file.lower().endswith((".py", ".pyc")) and not file.startswith(installed):
                 files.add(file)
 
         # The class itself may be installed, or be in a cell of a notebook, which is no module.

@@ -7,9 +7,13 @@ JSON, and the text is only shown. A *requirement* is a property that is checked,
 from __future__ import annotations
 
 import base64
+import functools
 import html
 import json
 from typing import Any, NoReturn
+
+from . import _core
+from ._printable import printable
 
 _COLOURS = {"violated": "#d1242f", "inconclusive": "#9a6700", "not-tested": "#9a6700"}
 
@@ -45,24 +49,40 @@ class Verdict:
         self,
         text: str,
         data: str,
-        svg: str | None,
-        page: str | None = None,
-        trace: str | None = None,
+        svg: str | None = None,
+        run: _core.Run | None = None,
         listing: str | None = None,
         traceback: str | None = None,
     ) -> None:
-        self._text = text
-        self._page = page
-        self._listing = listing
+        self._text = printable(text)
+        #: The picture of a history, which has no `run`.
+        self._svg = svg
+        self._run = run
+        self._listing = listing and printable(listing)
         latest[:] = [self]
         #: The report, as the object that `--format json` prints.
         self.json: dict[str, Any] = json.loads(data)
-        #: The space-time diagram of the run that is shown, if there is one.
-        self.svg: str | None = svg
-        #: The run that is shown, in JSON Lines, as `--trace` writes it.
-        self.trace: str | None = trace
         #: The traceback of the exception, if "no-exception" is violated.
-        self.traceback: str | None = traceback
+        self.traceback: str | None = traceback and printable(traceback)
+
+    @functools.cached_property
+    def svg(self) -> str | None:
+        """The space-time diagram of the run that is shown, if there is one."""
+        return self._run.svg() if self._run else self._svg
+
+    @functools.cached_property
+    def trace(self) -> str | None:
+        """The run that is shown, in JSON Lines, as `--trace` writes it."""
+        return self._run.trace() if self._run else None
+
+    @functools.cached_property
+    def _page(self) -> str | None:
+        return self._run.page() if self._run else None
+
+    def __getstate__(self) -> dict[str, Any]:
+        """Lets `pickle` and `copy` take the forms of the run, since they cannot take the run."""
+        forms = {"svg": self.svg, "trace": self.trace, "_page": self._page}
+        return {**vars(self), **forms, "_run": None}
 
     @property
     def outcome(self) -> str:
@@ -163,7 +183,7 @@ class Verdict:
     def events(self) -> list[dict[str, Any]]:
         """The events of the run that is shown, in order."""
         # The first and the last line of a trace are no events.
-        return [json.loads(line) for line in (self.trace or "").splitlines()[1:-1]]
+        return [json.loads(line) for line in (self.trace or "").rstrip().split("\n")[1:-1]]
 
     def steps(self) -> Page:
         """Returns a page that steps through the run. Raises `LookupError` if there is no run."""

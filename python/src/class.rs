@@ -27,7 +27,8 @@ use quorate::question::Bounds;
 use quorate::script::{Event, Lie, Strategy};
 use quorate::trace::{Outcome, Trace};
 use quorate::verdict::{JobOutcome, JobRecord, Note};
-use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Verdict};
+use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Stop, Verdict};
+use quorate_checker::StopReason;
 use quorate_simulator::watchdog::watch;
 use quorate_terminal::command_error::exit;
 
@@ -170,6 +171,11 @@ impl Class {
             self.keep_order(&mut catalogue, vec![MESSAGES.into()])?;
         }
 
+        // The watchdog of the engines counts real time. A grade must not depend on the load, so
+        // the grader brings one that counts CPU time.
+        let has_watchdog =
+            Python::attach(|py| self.subject.getattr(py, "watchdog")?.is_truthy(py))?;
+
         self.answer(catalogue, question.model.fifo, |catalogue| {
             // The watchdog may abandon the thread, so that gets copies of all that it uses.
             let catalogue = catalogue.clone();
@@ -177,8 +183,11 @@ impl Class {
             let resources = Resources::start(&question.budget);
             let ask = move || ask_unwatched(&catalogue, &question);
             // Attaching once keeps the thread's state in Python. Otherwise each step makes one.
-            let watched =
-                watch(|time| resources.is_spent(time), || Python::attach(|py| py.detach(ask)));
+            let attach_and_ask = || Python::attach(|py| py.detach(ask));
+            if has_watchdog {
+                return attach_and_ask();
+            }
+            let watched = watch(|time| resources.is_spent(time), attach_and_ask);
             watched.map_err(|stuck| Error::Unfinished(stuck.to_string()))?
         })
     }
@@ -365,7 +374,14 @@ impl Class {
         &self,
         work: impl FnOnce() -> quorate::Result<Verdict>,
     ) -> Result<Verdict, Failure> {
-        match in_session(&self.session, work) {
+        let result = in_session(&self.session, work);
+        let is_out_of_time = match &result {
+            Ok(verdict) => matches!(verdict.cut_short, Some(Stop::Engine(StopReason::Time))),
+            Err(failure) => matches!(failure, Failure::Library(Error::Unfinished(_))),
+        };
+        self.session.has_run_out_of_time.fetch_or(is_out_of_time, Ordering::Relaxed);
+
+        match result {
             Err(Failure::Library(Error::Unfinished(why))) => Err(self.give_up(why)),
             result => result,
         }

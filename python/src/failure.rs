@@ -51,15 +51,12 @@ impl From<Failure> for quorate_commands::Failure {
         match failure {
             Failure::Library(error) => error.into(),
             Failure::Python(error) => Python::attach(|py| {
-                let stated = error.value(py).getattr("exit_code").and_then(|code| code.extract());
-                let code = if let Ok(code) = stated {
-                    code
-                } else {
-                    // The package has not meant to raise it, so its traceback is worth showing.
-                    error.display(py);
-                    exit::INTERNAL
-                };
-                Self(CommandError { code, text: error.value(py).to_string() })
+                let described = py.import("quorate._errors").and_then(|module| {
+                    module.call_method1("exit_code_and_text", (error.clone_ref(py),))?.extract()
+                });
+                let (code, text) =
+                    described.unwrap_or_else(|_| (exit::INTERNAL, error.to_string()));
+                Self(CommandError { code, text })
             }),
         }
     }

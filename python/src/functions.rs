@@ -5,9 +5,11 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use pyo3::prelude::*;
 use quorate::question::{KEYS, Key, Keyword};
+use quorate::trace::Trace;
 use quorate::trace::text::hint;
 use quorate::{Catalogue, Error, Method, Question, Verdict};
 use quorate_commands::report::Answer;
@@ -51,11 +53,29 @@ impl Output {
 struct Forms {
     text: String,
     data: String,
-    svg: Option<String>,
-    page: Option<String>,
-    trace: Option<String>,
+    run: Option<Run>,
     /// The code and the changes of each step of a counterexample.
     listing: Option<String>,
+}
+
+/// The run that a verdict shows. To draw a long run takes longer than to make it, so each of its
+/// forms is made only on request.
+#[pyclass(frozen, module = "quorate._core")]
+pub(crate) struct Run(Trace);
+
+#[pymethods]
+impl Run {
+    fn svg(&self, py: Python<'_>) -> String {
+        py.detach(|| quorate_diagram::svg(&self.0))
+    }
+
+    fn page(&self, py: Python<'_>) -> String {
+        py.detach(|| quorate_diagram::html(&self.0))
+    }
+
+    fn trace(&self, py: Python<'_>) -> String {
+        py.detach(|| quorate_diagram::json_lines(&self.0))
+    }
 }
 
 /// The engines for one question, which one thread answers while another watches.
@@ -131,10 +151,20 @@ impl Engine {
     fn progress(&self) -> String {
         lock(&self.session.progress).clone()
     }
+
+    /// Returns the number of the call of Python that is running, if any. Another thread calls it.
+    fn running_call(&self) -> Option<u64> {
+        self.session.running_call()
+    }
+
+    /// Returns true if a limit on real time has ended some work on the class.
+    fn has_run_out_of_time(&self) -> bool {
+        self.session.has_run_out_of_time.load(Ordering::Relaxed)
+    }
 }
 
 impl Engine {
-    /// Writes the files that are asked for, and makes every form now, since some run the protocol.
+    /// Writes the files that are asked for, and makes those forms now that may run the protocol.
     fn show(
         &self,
         verdict: &Verdict,
@@ -156,13 +186,10 @@ impl Engine {
             }
         }
 
-        let trace = verdict.trace();
         Ok(Forms {
             text: answer.text(&output.args(), false),
             data,
-            svg: trace.map(quorate_diagram::svg),
-            page: trace.map(quorate_diagram::html),
-            trace: trace.map(quorate_diagram::json_lines),
+            run: verdict.trace().cloned().map(Run),
             listing: quorate_commands::report::steps(verdict, TextOptions::default().width),
         })
     }

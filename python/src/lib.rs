@@ -10,6 +10,7 @@
 //! - `rounds` and `protocol` give the steps to the engines, and `symmetry` checks them in rounds.
 //! - `class` runs a check, for the command line here and for the package's `functions`.
 //! - `confinement` keeps the threads of that check away from the outside.
+//! - `grading` has what `quorate grade` needs, and `files` reads and writes the user's files.
 #![cfg(feature = "extension")]
 
 mod anonymous;
@@ -22,7 +23,9 @@ mod declaration;
 mod entry;
 mod failed_calls;
 mod failure;
+mod files;
 mod functions;
+mod grading;
 mod instants;
 mod problems;
 mod properties;
@@ -142,7 +145,11 @@ mod _core {
     #[pymodule_export]
     use super::confinement::{call_confined, has_tried_to_connect, is_confined, take_refused_call};
     #[pymodule_export]
-    use super::functions::{Engine, keywords};
+    use super::files::{check_output, excerpt, print, print_error, read_text, write};
+    #[pymodule_export]
+    use super::functions::{Engine, Run, keywords};
+    #[pymodule_export]
+    use super::grading::{confine_process, is_homework_in_python, read_assignment, usable_cores};
     #[pymodule_export]
     use super::{judge, run_quorate, run_quorate_test};
 }

@@ -9,7 +9,7 @@
 //! a proof.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use pyo3::prelude::*;
@@ -50,6 +50,11 @@ pub(crate) struct Session {
     /// Whether a state that grows for ever is an error, as in a search.
     pub(crate) must_be_finite: AtomicBool,
     error: Mutex<Option<PyErr>>,
+    /// The numbers of the calls of Python that have begun, and that have ended.
+    calls_begun: AtomicU64,
+    calls_ended: AtomicU64,
+    /// Whether a limit on real time has ended some work, so that the answer depends on the load.
+    pub(crate) has_run_out_of_time: AtomicBool,
     /// The latest line of progress.
     pub(crate) progress: Mutex<String>,
     /// The rule of the model without which the protocol is being tried.
@@ -91,7 +96,11 @@ impl Session {
             return None;
         }
 
-        match Python::attach(work) {
+        self.calls_begun.fetch_add(1, Ordering::Relaxed);
+        let outcome = Python::attach(work);
+        self.calls_ended.fetch_add(1, Ordering::Relaxed);
+
+        match outcome {
             Ok(result) => Some(result),
             Err(error) => {
                 // Only the first error is kept, because later ones may be its consequences.
@@ -100,6 +109,12 @@ impl Session {
                 None
             }
         }
+    }
+
+    /// Returns the number of the latest call of Python, unless all calls have ended.
+    pub(crate) fn running_call(&self) -> Option<u64> {
+        let begun = self.calls_begun.load(Ordering::Relaxed);
+        (self.calls_ended.load(Ordering::Relaxed) < begun).then_some(begun)
     }
 
     /// Records the attributes of a new state. Returns one that seems to grow for ever, with what

@@ -16,7 +16,8 @@ import tempfile
 from pathlib import Path
 
 from quorate._assignment import read_assignment
-from quorate._grading_worker import Failed, Grader, limit_resources, results
+from quorate._grader import Failed, Grader, results
+from quorate._grading_worker import limit_resources
 
 #: An operator is replaced by each other one of its family, and so is a name.
 OPERATORS = [

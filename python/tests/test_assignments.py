@@ -12,7 +12,7 @@ from wrong_solutions import wrong_solutions
 
 import quorate as q
 from quorate._assignment import read_assignment
-from quorate._grading_worker import results
+from quorate._grader import results
 
 NAMES = sorted(file.parent.name for file in ASSIGNMENTS.glob("*/assignment.toml"))
 RIGHT = [

@@ -10,7 +10,7 @@ from conftest import ASSIGNMENTS, quorate, sized, solution_file
 
 import quorate as q
 from quorate._assignment import read_assignment
-from quorate._grading_worker import results
+from quorate._grader import results
 
 FLOOD_SET = ASSIGNMENTS / "flood-set" / "assignment.toml"
 MUTEX = ASSIGNMENTS / "mutual-exclusion" / "assignment.toml"
@@ -81,7 +81,7 @@ def test_a_solution_that_never_finishes_loading_is_out_of_time(write, tmp_path):
     assert grade.points == 0 and grade.first_failure.report.startswith("out of time")
 
 
-def test_a_refusal_is_no_number_of_points_in_any_format(write, tmp_path):
+def test_a_refusal_is_a_number_of_points_only_for_gradescope(write, tmp_path):
     file = write("import random\n" + receiving("random.random()"))
     text = quorate("grade", FLOOD_SET, file, "--out", tmp_path).stdout
     assert re.search(r"protocol +refused  refused: protocol.py:\d+", text) and "0 / " not in text
@@ -90,7 +90,8 @@ def test_a_refusal_is_no_number_of_points_in_any_format(write, tmp_path):
     (row,) = json.loads((tmp_path / "grades.json").read_text())["solutions"]
     assert all(it["refused"] and it["points"] is None for it in [row, *row["tests"]])
     row = json.loads((tmp_path / "students" / "protocol.results.json").read_text())
-    assert all("refused" in it["output"] and "score" not in it for it in [row, *row["tests"]])
+    for part in [row, *row["tests"]]:
+        assert "refused" in part["output"] and "by hand" in part["output"] and part["score"] == 0
 
 
 def test_a_list_made_of_a_set_is_a_right_message(write):

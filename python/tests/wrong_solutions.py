@@ -11,7 +11,10 @@ import re
 import sys
 from pathlib import Path
 
-from quorate._assignment import tomllib
+if sys.version_info >= (3, 11):
+    import tomllib
+else:
+    import tomli as tomllib
 
 KEYS = {"base", "mistake", "failure", "replace"}
 

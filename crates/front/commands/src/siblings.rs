@@ -3,6 +3,7 @@
 
 use std::ffi::OsString;
 
+use quorate_course::exercise::files::is_homework_in_python;
 use quorate_terminal::executables::{Executable, PYTHON, STORE, TEST};
 use quorate_terminal::file_io::InputFileFormat;
 
@@ -23,11 +24,7 @@ pub(crate) fn sibling_for(
     match command.to_str()? {
         "help" => sibling_for(rest.get(..1)?, is_exercise),
         "replay" if has(InputFileFormat::Drive) => Some(&TEST),
-        "grade" => {
-            let is_assignment = |arg: &str| arg.ends_with(".toml") && !is_exercise(arg);
-            let is_for_python = |arg| is_python(arg) || is_assignment(arg);
-            rest.iter().filter_map(|arg| arg.to_str()).any(is_for_python).then_some(&PYTHON)
-        }
+        "grade" => is_homework_in_python(rest, is_exercise).then_some(&PYTHON),
         // `up` starts its processes with these hidden commands of the running program.
         "node" | "traitor" => Some(&STORE),
         command => {
@@ -36,7 +33,8 @@ pub(crate) fn sibling_for(
     }
 }
 
-/// Returns true if a name has the form `FILE.py` or `FILE.py:CLASS`.
+/// Returns true if a name has the form `FILE.py` or `FILE.py:CLASS`, also with `.PY`.
 pub(crate) fn is_python(name: &str) -> bool {
-    name.ends_with(".py") || name.rsplit_once(':').is_some_and(|(file, _)| file.ends_with(".py"))
+    let is_source = |file: &str| file.to_ascii_lowercase().ends_with(".py");
+    is_source(name) || name.rsplit_once(':').is_some_and(|(file, _)| is_source(file))
 }

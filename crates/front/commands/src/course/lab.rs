@@ -28,7 +28,7 @@ pub(crate) struct LabArgs {
     /// Show the chapters as slides, without their exercises
     #[arg(long, conflicts_with_all = ["exercise", "solution"])]
     slides: bool,
-    /// Write the variant of the exercise that this student gets
+    /// Show only the variant of the exercise that this student gets, without its solution
     #[arg(long, value_name = "NAME", requires = "subject")]
     student: Option<String>,
     /// Write the page to this file, or to index.html in this folder, instead of serving it
@@ -62,7 +62,8 @@ pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failu
 
     let (name, student) = (super::name(catalogue, subject), args.student.as_deref());
     // A sheet is made of an exercise, which may have the name of its chapter.
-    let is_sheet = args.exercise.is_some() || args.solution.is_some();
+    let is_for_student = student.is_some() && !args.slides;
+    let is_sheet = args.exercise.is_some() || args.solution.is_some() || is_for_student;
     let chapter = name.as_ref().filter(|_| !is_sheet).and_then(|it| Some(it.for_lab()?.name));
     let exercise = name.as_ref().filter(|_| chapter.is_none()).map(|it| it.for_exercise());
     let page = Page { chapter, exercise: exercise.transpose()?, student, slides: args.slides };
@@ -73,7 +74,8 @@ pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failu
     {
         let (Some(file), Some(name)) = (file, page.exercise) else { continue };
         let shown = file.display().to_string();
-        let text = match file.extension().and_then(|end| end.to_str()) {
+        let ending = file.extension().unwrap_or_default().to_ascii_lowercase();
+        let text = match ending.to_str() {
             Some("html") => page.standalone(catalogue, audience)?,
             Some("md") => Exercise::open(name, student)?.sheet(
                 catalogue,
@@ -89,12 +91,14 @@ pub(crate) fn lab(protocols: &Protocols<'_>, args: &LabArgs) -> Result<u8, Failu
         files.push((file.clone(), text));
     }
     if let Some(out) = &args.out {
-        let text = page.standalone(catalogue, Audience::Anybody)?;
+        let text = page.standalone(catalogue, page.audience())?;
         files.push((page_file(out)?, text));
     }
     let paths: Vec<&Path> = files.iter().map(|(file, _)| file.as_path()).collect();
     for (at, path) in paths.iter().enumerate() {
-        file_io::check_output(path, &paths[..at])?;
+        let mut others = paths[..at].to_vec();
+        others.extend(page.exercise.map(Path::new));
+        file_io::check_output(path, &others)?;
     }
     files.iter().try_for_each(|(file, text)| file_io::write(file, text.as_bytes()))?;
     let wrote: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();

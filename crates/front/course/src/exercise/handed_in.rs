@@ -1,12 +1,22 @@
 //! Grades the links that students copied from the lab.
 
+use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::io::Read;
 use std::path::Path;
 
 use quorate::{Catalogue, Error, Result};
+use quorate_files::{ReadError, excerpt};
 use serde::Serialize;
 
+use super::files::quoted;
 use super::{Exercise, Grade, student_key};
+
+/// The largest file of links, in bytes.
+const FILE_BYTES_MAX: u64 = 16 << 20;
+
+/// The longest link, in bytes.
+const LINK_BYTES_MAX: usize = 64 << 10;
 
 /// The grade of one link.
 #[derive(Debug, Serialize)]
@@ -25,22 +35,10 @@ pub fn grade(catalogue: &Catalogue, assignment: &str, files: &[String]) -> Resul
     let most = Exercise::open(assignment, None)?.task.points;
     let mut rows = Vec::new();
     for given in files {
-        let (file, text) = match given.contains('#') && !Path::new(given).is_file() {
-            true => ("-", given.clone()),
-            false if Path::new(given).is_dir() => {
-                let files = Path::new(given).join("*");
-                let text =
-                    format!("{given} is a folder: name its files, as in {}", files.display());
-                return Err(Error::question(text));
-            }
-            false => match std::fs::read(given) {
-                Ok(bytes) => (given.as_str(), String::from_utf8_lossy(&bytes).into_owned()),
-                Err(error) => {
-                    return Err(Error::reading(given)(error));
-                }
-            },
-        };
-        // Links come in UTF-16, in HTML, in Markdown and at the end of sentences.
+        let is_link = given.contains('#') && !Path::new(given).is_file();
+        let (file, text) = if is_link { ("-", given.clone()) } else { (&**given, read(given)?) };
+
+        // Links come in HTML, in Markdown, at the end of sentences, and in UTF-16 without its mark.
         let text = text.replace('\0', "").replace("&amp;", "&");
         let words = text.split(|symbol: char| symbol.is_whitespace() || "<>\"".contains(symbol));
         let links = words.filter(|word| word.contains('#'));
@@ -52,11 +50,34 @@ pub fn grade(catalogue: &Catalogue, assignment: &str, files: &[String]) -> Resul
             let Grade { solved, text } =
                 check_link(catalogue, assignment, link, student.as_deref())
                     .unwrap_or_else(|error| Grade::new(false, error.text().for_command_line()));
-            let (student, text) = (one_line(student.as_deref().unwrap_or("-")), one_line(&text));
-            rows.push(Row { file: file.into(), student, points: most * u32::from(solved), text });
+            rows.push(Row {
+                file: printable(file),
+                student: first_line(student.as_deref().unwrap_or("-")),
+                points: most * u32::from(solved),
+                text: first_line(&text),
+            });
         }
     }
     Ok(rows)
+}
+
+/// Reads a file of links. A link is ASCII, so the mail around it may be in any encoding.
+fn read(file: &str) -> Result<String> {
+    let path = Path::new(file);
+    if path.is_dir() {
+        let files = Path::new(&*quoted(file)).join("*");
+        let text = format!("{file} is a folder: name its files, as in {}", files.display());
+        return Err(Error::question(text));
+    }
+
+    let failed = |error: ReadError| Error::File(error.to_string());
+    let mut bytes = Vec::new();
+    let text = quorate_files::open_text(path).map_err(failed)?;
+    text.take(FILE_BYTES_MAX + 1).read_to_end(&mut bytes).map_err(Error::reading(file))?;
+    if bytes.len() as u64 > FILE_BYTES_MAX {
+        return Err(failed(ReadError::TooLarge(path.into(), FILE_BYTES_MAX)));
+    }
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 fn check_link(
@@ -65,6 +86,11 @@ fn check_link(
     link: &str,
     student: Option<&str>,
 ) -> Result<Grade> {
+    if link.len() > LINK_BYTES_MAX {
+        let limit = LINK_BYTES_MAX >> 10;
+        return Ok(Grade::new(false, format!("the link is too long: the limit is {limit} KiB")));
+    }
+
     let exercise = Exercise::open(assignment, student)?;
     let Some(answer) = field(link, "answer") else {
         return Ok(Grade::new(false, "there is no link with an answer"));
@@ -84,9 +110,16 @@ fn field(link: &str, key: &str) -> Option<String> {
     Some(decoded.trim().to_owned()).filter(|value| !value.is_empty())
 }
 
-/// Replaces control characters, so that a student's text cannot add a row to the table.
-fn one_line(text: &str) -> String {
-    text.lines().next().unwrap_or_default().replace(char::is_control, " ")
+/// Returns what the table shows of a text that a student has chosen.
+fn first_line(text: &str) -> String {
+    printable(&excerpt(text.lines().next().unwrap_or_default()))
+}
+
+/// Replaces control characters and those that change the direction of writing, so that a text can
+/// neither add a row to the table nor change one.
+fn printable(text: &str) -> String {
+    let is_layout = |symbol| matches!(symbol, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    text.replace(|symbol: char| symbol.is_control() || is_layout(symbol), " ")
 }
 
 /// Lays out the points, of which an answer can get `most`.
@@ -94,10 +127,16 @@ pub fn table(rows: &[Row], most: u32) -> String {
     let width = |of: fn(&Row) -> &String| rows.iter().map(|row| of(row).chars().count()).max();
     let files = width(|row| &row.file).unwrap_or(0).max("file".len());
     let students = width(|row| &row.student).unwrap_or(0).max("student".len());
+
+    let mut links_of: BTreeMap<String, usize> = BTreeMap::new();
+    for row in rows {
+        *links_of.entry(student_key(&row.student)).or_default() += 1;
+    }
+
     let mut out = format!("{:<files$}  {:<students$}  points\n", "file", "student");
     for Row { file, student, points, text } in rows {
-        let same = rows.iter().filter(|row| student_key(&row.student) == student_key(student));
-        let twice = if student != "-" && same.count() > 1 { " (handed in twice)" } else { "" };
+        let is_repeated = student != "-" && links_of[&student_key(student)] > 1;
+        let twice = if is_repeated { " (handed in twice)" } else { "" };
         let points = format!("{points} of {most}");
         let _ = writeln!(out, "{file:<files$}  {student:<students$}  {points:<6}  {text}{twice}");
     }

@@ -1,5 +1,6 @@
 //! Exercises: tasks to solve by hand, one in each TOML file.
 
+pub mod files;
 mod grading;
 pub mod handed_in;
 mod solution;
@@ -9,13 +10,15 @@ mod traitors;
 mod worksheet;
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use quorate::{Catalogue, Error, Question, Result};
+use quorate_files::has_ending;
 use quorate_trace::text::hint;
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 use serde_json::{Value as Json, json};
 
+use self::files::{TOML_BYTES_MAX, parse_toml};
 pub use self::grading::Grade;
 pub use self::solution::Solution;
 pub use self::worksheet::Posed;
@@ -139,7 +142,7 @@ impl Exercise {
             #[serde(default)]
             variants: BTreeMap<String, Vec<String>>,
         }
-        let Template { variants } = parse(name, &text)?;
+        let Template { variants } = parse_toml(name, &text)?;
         let count = variants.values().next().map_or(1, Vec::len);
         for (key, choices) in &variants {
             if choices.len() != count || count == 0 {
@@ -147,25 +150,31 @@ impl Exercise {
                     "{name}: all variants need the same number of choices, at least one"
                 )));
             }
-            text = text.replace(&format!("{{{key}}}"), &choices[variant_of(student) % count]);
+            let placeholder = format!("{{{key}}}");
+            let choice = &choices[variant_of(student) % count];
+
+            // A choice may contain placeholders itself, so the text could grow exponentially.
+            let added = text.matches(&placeholder).count().saturating_mul(choice.len());
+            if text.len().saturating_add(added) as u64 > 2 * TOML_BYTES_MAX {
+                return Err(Error::File(format!(
+                    "{name} is too large with its variants filled in: the limit is 2 MiB"
+                )));
+            }
+            text = text.replace(&placeholder, choice);
         }
-        let exercise: Self = parse(name, &text)?;
+        let exercise: Self = parse_toml(name, &text)?;
         exercise.task.goal().map_err(|error| Error::File(format!("{name}: {error}")))?;
         Ok(exercise)
     }
 }
 
-fn parse<T: DeserializeOwned>(name: &str, text: &str) -> Result<T> {
-    toml::from_str(text)
-        .map_err(|error| Error::File(format!("{name}: {}", error.to_string().trim_end())))
-}
-
 /// Returns the TOML text of a built-in exercise or of an exercise file.
 pub(crate) fn text(subject: &str) -> Result<String> {
-    if !subject.ends_with(".toml") {
+    if !has_ending(subject, ".toml") {
         return built_in_text(subject);
     }
-    std::fs::read_to_string(subject).map_err(Error::reading(subject))
+    quorate_files::read_text(Path::new(subject), TOML_BYTES_MAX)
+        .map_err(|error| Error::File(error.to_string()))
 }
 
 /// Returns the TOML text of a built-in exercise.
@@ -199,7 +208,8 @@ fn variant_of(student: Option<&str>) -> usize {
 
 /// Returns true if `argument` names a built-in exercise or an exercise file.
 pub fn is_exercise(argument: &str) -> bool {
-    let table = text(argument).ok().and_then(|text| text.parse::<toml::Table>().ok());
+    let table =
+        text(argument).ok().and_then(|text| parse_toml::<toml::Table>(argument, &text).ok());
     table.is_some_and(|table| table.contains_key("task"))
 }
 

@@ -8,6 +8,7 @@ use quorate_diagram::TextOptions;
 use quorate_trace::Trace;
 use serde::Serialize;
 
+use super::files::quoted;
 use super::{Exercise, Goal, Task};
 use crate::exercise::traitors::{Received, received_by};
 use crate::input;
@@ -121,6 +122,7 @@ fn table(all: &BTreeSet<Received>, observers: &[u16]) -> String {
 
 /// Returns the instructions that tell a student how to submit an answer to an exercise.
 fn answer_instructions(name: &str, task: &Task) -> Result<String> {
+    let name = quoted(name);
     if let Goal::Traitor(_) = task.goal()? {
         let text = "Name everybody who can have lied. Check it:";
         return Ok(format!(

@@ -147,7 +147,13 @@ impl Page<'_> {
     /// # Errors
     /// If the exercise is invalid.
     pub fn served(self, catalogue: &Catalogue) -> Result<String> {
-        self.html(catalogue, Audience::Anybody, Program::Server)
+        self.html(catalogue, self.audience(), Program::Server)
+    }
+
+    /// Returns who the page is for, unless it is the teacher's own copy. The variant of a student
+    /// is made to be handed out.
+    pub fn audience(self) -> Audience {
+        if self.student.is_some() { Audience::Student } else { Audience::Anybody }
     }
 
     fn html(
@@ -192,7 +198,7 @@ impl Page<'_> {
             if audience != Audience::Student {
                 content.text = text.into();
             } else if exercise.task.seen.is_empty() {
-                content.text = without_solution(&text).into();
+                content.text = without_solution(name, &text)?.into();
             } else if self.student.is_some() || exercise.variants.is_empty() {
                 // Even the run of this task would give the answer away.
                 content.posed.insert(exercise.pose(catalogue, "")?).task.lesson.clear();
@@ -292,8 +298,8 @@ fn examples() -> Vec<Example> {
     errors.chain(scenarios).collect()
 }
 
-fn without_solution(text: &str) -> String {
-    let mut table: toml::Table = text.parse().unwrap_or_default();
+fn without_solution(name: &str, text: &str) -> Result<String> {
+    let mut table: toml::Table = exercise::files::parse_toml(name, text)?;
     if let Some(toml::Value::Table(task)) = table.get_mut("task") {
         task.retain(|key, _| key != "solution" && key != "lesson");
     }
@@ -302,5 +308,5 @@ fn without_solution(text: &str) -> String {
     if let Some(toml::Value::Table(variants)) = table.get_mut("variants") {
         variants.retain(|key, _| rest.contains(&format!("{{{key}}}")));
     }
-    table.to_string()
+    Ok(table.to_string())
 }

@@ -1,0 +1,80 @@
+//! The files that `quorate grade` is given: which grader they are for, and how their TOML is read.
+
+use std::borrow::Cow;
+use std::ffi::OsString;
+use std::path::Path;
+
+use quorate::{Error, Result};
+use quorate_files::{excerpt, has_ending, read_text};
+use serde::de::DeserializeOwned;
+use toml::de::{DeTable, DeValue, Deserializer};
+
+/// The largest file of an exercise or of an assignment, in bytes.
+pub(super) const TOML_BYTES_MAX: u64 = 1 << 20;
+
+/// The most tables and arrays within each other. The crate `toml` has the same limit.
+const NESTING_MAX: usize = 80;
+
+/// Returns true if the arguments of `quorate grade` are for the grader of the Python package, and
+/// false if they are for that of links. Both the native program and the package ask here.
+///
+/// A file that is not valid TOML does not decide, so that its error can be shown without Python.
+pub fn is_homework_in_python(arguments: &[OsString], is_exercise: fn(&str) -> bool) -> bool {
+    let is_assignment = |file: &Path| {
+        has_ending(file, ".toml")
+            && read_table(file).is_ok()
+            && !file.to_str().is_some_and(is_exercise)
+    };
+    arguments.iter().map(Path::new).any(|file| has_ending(file, ".py") || is_assignment(file))
+}
+
+/// Reads the file of an exercise or of an assignment.
+///
+/// # Errors
+/// If it cannot be read, is larger than 1 MiB, or is not TOML.
+pub fn read_table(path: &Path) -> Result<toml::Table> {
+    let text = read_text(path, TOML_BYTES_MAX).map_err(|error| Error::File(error.to_string()))?;
+    parse_toml(&path.to_string_lossy(), &text)
+}
+
+/// Parses the text of the file `name`. An error is one line, however long the line at fault is.
+pub(crate) fn parse_toml<T: DeserializeOwned>(name: &str, text: &str) -> Result<T> {
+    let too_deep = format!("it is nested too deeply: the limit is {NESTING_MAX} levels");
+    let failed = |error: toml::de::Error| {
+        // The crate has no type for this error, and does not name its limit.
+        let is_too_deep = error.message().contains("recursion");
+        let why = if is_too_deep { &too_deep } else { error.message() };
+        let why = excerpt(why).replace('\n', "; ");
+
+        let Some(before) = error.span().and_then(|span| text.get(..span.start)) else {
+            return Error::File(format!("{name}: {why}"));
+        };
+        let number = before.matches('\n').count() + 1;
+        let line = text.lines().nth(number - 1).unwrap_or_default().trim();
+        Error::File(format!("{name}:{number}: {why}, in `{}`", excerpt(line)))
+    };
+
+    // The parser limits braces and the dots of a key, but not both together. Their product would
+    // overflow the stack of the deserialiser.
+    let table = DeTable::parse(text).map_err(failed)?;
+    if table.get_ref().values().any(|value| is_deeper_than(NESTING_MAX, value.get_ref())) {
+        return Err(Error::File(format!("{name}: {too_deep}")));
+    }
+    T::deserialize(Deserializer::from(table)).map_err(failed)
+}
+
+/// Returns true if a value has more than `levels` tables and arrays within each other.
+fn is_deeper_than(levels: usize, value: &DeValue<'_>) -> bool {
+    let parts: Vec<_> = match value {
+        DeValue::Table(table) => table.values().collect(),
+        DeValue::Array(array) => array.iter().collect(),
+        _ => return false,
+    };
+    levels == 0 || parts.iter().any(|part| is_deeper_than(levels - 1, part.get_ref()))
+}
+
+/// Returns the name of a file as a shell takes it. No name of a file has a zero byte, which is all
+/// that cannot be quoted.
+pub(super) fn quoted(name: &str) -> Cow<'_, str> {
+    shlex::try_quote(name).unwrap_or(name.into())
+}

@@ -1,0 +1,278 @@
+"""Makes the tests of an assignment on one student's solution, in the calling process.
+
+A test is *failed* if the solution is wrong, and *refused* if Quorate cannot check the solution as
+it is written. The *basics* are runs without faults that every solution must pass before it gets
+any points. An assignment with *properties* states its problem by a class of the teacher, from
+which the solution inherits.
+"""
+
+from __future__ import annotations
+
+import inspect
+import sys
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import Any
+
+from . import _engine
+from ._assignment import Assignment, Test
+from ._cpu_watchdog import CpuWatchdog
+from ._errors import Error, ProtocolError, UnfinishedError, exit_code_and_text, public_error
+from ._inspection import Inspection
+from ._loading import load
+from ._roles import Role, declared
+from ._subject import Subject
+from ._values import Value
+from ._verdict import Verdict
+
+#: The best verdict that each command can give.
+_PASSING = {"check": "proved", "sweep": "no-violation", "run": "holds"}
+
+#: The most CPU time of one call of a handler, in seconds.
+_CALL_SECONDS_MAX = 10
+
+_TOO_BUSY = """not graded: a check has met a limit on real time, which depends on the load
+
+Grade this solution again on a machine that is less busy, or with fewer jobs.
+"""
+
+_NO_COIN = """not randomised: no run depends on the result of self.choose or self.common_coin
+
+Without a coin, some fair run never decides (Fischer, Lynch, Paterson 1985).
+"""
+
+
+class Failed(Exception):
+    """A test has failed. The arguments are the report and the picture."""
+
+
+class TooBusy(Error):
+    """A test has no result, because the machine was too slow."""
+
+
+def _with_stuck_coins(cls: Any) -> type:
+    """Returns a subclass that draws as often as the class, and always gets the first result."""
+
+    def choose(self: Any, options: Iterable[Any]) -> Any:
+        listed = sorted(options, key=repr) if isinstance(options, set | frozenset) else [*options]
+        cls.choose(self, listed)
+        return listed[0]
+
+    def common_coin(self: Any, toss: int) -> Value:
+        cls.common_coin(self, toss)
+        return Value(0)
+
+    members = {"choose": choose, "common_coin": common_coin, "__module__": cls.__module__}
+    return type(cls.__name__, (cls,), members)
+
+
+def _check_extends(cls: type, given: type) -> None:
+    """Fails unless a solution defines the abstract methods of `given`, and leaves it the rest.
+
+    The teacher's class records what happens and judges it. A solution that replaced those methods,
+    or touched their private attributes, could pass without solving the problem.
+    """
+    file = inspect.getfile(given)
+    origin = f"{given.__name__} in {Path(file).name}"
+    if not issubclass(cls, given):
+        raise Failed(f"This assignment asks for a subclass of {origin}.", None)
+
+    mentions = Inspection([cls]).attributes
+    for name, member in vars(given).items():
+        is_replaced = inspect.getattr_static(cls, name) is not member
+        if getattr(member, "__isabstractmethod__", False):
+            if not is_replaced:
+                wanted = f"def {name}{inspect.signature(member)}"
+                raise Failed(f"{cls.__name__} lacks a method. Write {wanted}.", None)
+            continue
+
+        if name.startswith("__"):
+            continue
+        if name.startswith("_"):
+            is_taken = is_replaced or any(place[0] != file for place in mentions[name])
+        else:
+            # Public data may be replaced, but no method.
+            is_taken = is_replaced and hasattr(member, "__get__")
+        if is_taken:
+            raise Failed(f"{name} belongs to {origin}. Use another name.", None)
+
+    if declared(cls, Role).keys() - declared(given, Role).keys():
+        raise Failed("A solution may not add processes with q.role.", None)
+
+
+class Grader:
+    """A loaded solution. The constructor and each method raise `Failed` if it is wrong."""
+
+    def __init__(self, assignment: Assignment, file: str) -> None:
+        self.assignment = assignment
+        self.file = file
+
+        given = assignment.properties
+        if given:
+            # The solution imports the very class that the assignment has loaded.
+            sys.modules[Path(inspect.getfile(given)).stem] = sys.modules[given.__module__]
+        try:
+            self.cls = load(file, None, prefer_subclass=True)
+        except ProtocolError as error:
+            # An error with a context is Python's own, such as a `SyntaxError`, and no refusal.
+            if error.__context__:
+                raise Failed(str(error), None) from None
+            raise
+        if given:
+            _check_extends(self.cls, given)
+
+        subject = Subject(self.cls, file, {**assignment.overrides, "bound": "n > f"})
+        if subject.in_rounds != assignment.in_rounds:
+            base = "Rounds" if assignment.in_rounds else "Protocol"
+            raise Failed(f"This assignment asks for a subclass of quorate.{base}.", None)
+        if subject.has_own_lies:
+            message = "A solution may not choose its traitors' lies."
+            advice = "Annotate the type of its messages."
+            raise Failed(str(ProtocolError(f"{message} {advice}", subject.head("lies"))), None)
+
+    def _verdict(self, command: str, subject: Subject, options: dict[str, Any]) -> Verdict:
+        """Runs a command, and returns a verdict that does not depend on the load of the machine."""
+        # Half of the time is left, so that an endless handler is named before the process is ended.
+        watchdog = CpuWatchdog(min(_CALL_SECONDS_MAX, self.assignment.seconds / 2))
+        subject.watchdog = watchdog
+
+        # No budget is given, but the engines end a search that takes very long even so.
+        try:
+            verdict = _engine.ask(command, subject, options, as_commands=True)
+        except UnfinishedError:
+            if subject.has_run_out_of_time and not watchdog.has_ended_a_call:
+                raise TooBusy(_TOO_BUSY) from None
+            raise
+        if subject.has_run_out_of_time and verdict.outcome != "violated":
+            raise TooBusy(_TOO_BUSY)
+        return verdict
+
+    def ask(self, command: str, options: dict[str, Any], passing: list[str]) -> tuple[Subject, Any]:
+        """Runs a command, whose verdict must be in `passing`. Returns its subject and its JSON."""
+        overrides, options = self.assignment.question(options)
+        subject = Subject(self.cls, self.file, overrides, is_check=command == "check")
+        verdict = self._verdict(command, subject, options)
+
+        expects_violation = passing == ["violated"]
+        if verdict.outcome not in passing:
+            wanted = "A violation was expected here.\n" if expects_violation else ""
+            raise Failed(f"{wanted}{verdict}\n", verdict.svg)
+
+        # A run that is cut off violates nothing, so a solution that never ends would pass a sweep.
+        if command == "sweep" and not expects_violation:
+            if verdict.json.get("sweep", {}).get("unsettled"):
+                raise Failed(f"inconclusive: some runs did not end\n\n{verdict}\n", None)
+        return subject, verdict.json
+
+    def run_without_faults(self, test: Test, inputs: Any) -> tuple[Subject, Any]:
+        """Makes one run in the size of a test, which must meet the requirements of the basics."""
+        kept = ("n", "f", "values", "set")
+        options = {key: value for key, value in test.options.items() if key in kept}
+
+        # Among generals, only the commander has an input.
+        if self.assignment.overrides["problem"] == "generals" and isinstance(inputs, list):
+            inputs = inputs[:1]
+        options["inputs"] = inputs
+        options["faults"] = "none"
+        options["require"] = self.assignment.basics
+        return self.ask("run", options, ["holds"])
+
+    def check_basics(self) -> None:
+        """Rules out silence and a constant decision, which would pass every test of safety."""
+        test = self.assignment.tests[0]
+        for value in (0, 1):
+            self.run_without_faults(test, [value] * test.options["n"])
+
+    def check_limits(self, test: Test) -> None:
+        """Fails if a run without faults takes more rounds or messages than a test allows."""
+        n = test.options["n"]
+        tried: list[Any]
+        if "inputs" in test.options:
+            tried = [test.options["inputs"]]
+        elif self.assignment.properties:
+            tried = [None]
+        else:
+            tried = [[0] * n, [1] * n, [process % 2 for process in range(n)]]
+
+        for inputs in tried:
+            subject, report = self.run_without_faults(test, inputs)
+            # In rounds, all that the class asks for count, even if it decides earlier.
+            rounds = subject.drivers[-1].rounds if subject.in_rounds else report["cost"]["rounds"]
+            costs = [
+                (rounds, test.max_rounds, "rounds"),
+                (report["cost"]["messages"], test.max_messages, "messages"),
+            ]
+            for used, limit, what in costs:
+                if limit is not None and used > limit:
+                    text = f"too costly: {used} {what} without faults, and {limit} are allowed\n"
+                    raise Failed(f"{text}\nreproduce: {report['reproduce']}\n", None)
+
+    def check_coin(self, test: Test, sweep: dict[str, Any]) -> None:
+        """Repeats a sweep with coins that are stuck. If they matter, some run is different."""
+        overrides, options = self.assignment.question({**test.options, "no-minimise": True})
+        subject = Subject(_with_stuck_coins(self.cls), self.file, overrides, is_check=False)
+        try:
+            stuck = self._verdict("sweep", subject, options).json["sweep"]
+        except ProtocolError:
+            return  # A handler tosses until it gets another result.
+        if all(stuck[key] == sweep[key] for key in ("events", "rounds", "messages", "ms")):
+            raise Failed(_NO_COIN, None)
+
+    def check(self, test: Test) -> None:
+        """Makes one test of the assignment."""
+        if test.max_rounds is not None or test.max_messages is not None:
+            self.check_limits(test)
+
+        if test.expect == "violated":
+            passing = ["violated"]
+        elif test.expect:
+            passing = [_PASSING[test.command], test.expect]
+        else:
+            passing = [_PASSING[test.command]]
+        _, report = self.ask(test.command, test.options, passing)
+
+        if test.is_randomised:
+            self.check_coin(test, report["sweep"])
+
+
+def _result(error: Exception) -> dict[str, Any]:
+    """Returns the result of a test that is not passed. An endless handler counts as failed."""
+    if isinstance(error, Failed):
+        return {"report": error.args[0], "svg": error.args[1]}
+    if isinstance(error, TooBusy):
+        return {"report": str(error), "refused": True}
+    if isinstance(error, UnfinishedError):
+        return {"report": str(error)}
+    if isinstance(error, MemoryError):
+        return {"report": "out of memory: the solution has used its megabytes"}
+
+    # An exception of the solution becomes a verdict, so any other is not held against it.
+    _, text = exit_code_and_text(public_error(error) or error)
+    return {"report": f"refused: {text}", "refused": True}
+
+
+def results(assignment: Assignment, solution: str) -> Iterator[dict[str, Any]]:
+    """Makes the tests in this process, and yields the result of each."""
+    try:
+        grader = Grader(assignment, solution)
+        # A problem that the teacher's class states has no basics. Its first test takes their place.
+        if assignment.properties:
+            grader.check(assignment.tests[0])
+        else:
+            grader.check_basics()
+    except Exception as error:
+        for _ in assignment.tests:
+            yield _result(error)
+        return
+
+    remaining = assignment.tests
+    if assignment.properties:
+        yield {"passed": True}
+        remaining = remaining[1:]
+
+    for test in remaining:
+        try:
+            grader.check(test)
+            yield {"passed": True}
+        except Exception as error:
+            yield _result(error)
