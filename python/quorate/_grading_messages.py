@@ -15,6 +15,7 @@ from typing import Any
 GRADER_CHANGED = 113
 
 _SIGNATURE_BYTES = 64
+_PASSED = b"+"
 
 
 def _signature(key: bytes, number: int, body: bytes) -> bytes:
@@ -23,8 +24,19 @@ def _signature(key: bytes, number: int, body: bytes) -> bytes:
 
 def signed(key: bytes, number: int, message: dict[str, Any]) -> bytes:
     """Returns the line of a message. It first ends any line that the solution has begun."""
-    body = json.dumps(message).encode()
+    # The solution can change `json` in many ways, so no pass is written with that module.
+    body = _PASSED if message.get("passed") else b"-" + json.dumps(message).encode()
     return b"\n%s %s\n" % (_signature(key, number, body), body)
+
+
+def _message(body: bytes) -> dict[str, Any]:
+    """Reads a message. Whatever a solution makes of it, the grader must go on with the others."""
+    if body == _PASSED:
+        return {"passed": True}
+    try:
+        return {**json.loads(body[1:]), "passed": False}
+    except (ValueError, TypeError, RecursionError):
+        return {"report": "the solution has damaged its result"}
 
 
 def verified(key: bytes, lines: Iterable[bytes]) -> list[dict[str, Any]]:
@@ -35,5 +47,5 @@ def verified(key: bytes, lines: Iterable[bytes]) -> list[dict[str, Any]]:
         if len(signature) != _SIGNATURE_BYTES:
             continue
         if hmac.compare_digest(signature, _signature(key, len(messages), body)):
-            messages.append(json.loads(body))
+            messages.append(_message(body))
     return messages

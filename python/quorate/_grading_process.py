@@ -200,7 +200,11 @@ def run_worker(
             work.mkdir()
             (work / name).write_bytes(source)
 
-            with tempfile.TemporaryFile(dir=folder) as given, open(folder / "out", "ab") as out:
+            with (
+                tempfile.TemporaryFile(dir=folder) as given,
+                open(folder / "start", "ab") as start,
+                open(folder / "out", "ab") as out,
+            ):
                 given.write(json.dumps(job).encode())
                 given.seek(0)
                 process = subprocess.Popen(
@@ -210,17 +214,21 @@ def run_worker(
                     start_new_session=True,
                     stdin=given,
                     stdout=out,
-                    stderr=out,
+                    stderr=start,
                 )
             usage = _wait(process, assignment)
 
+            start_lines = (folder / "start").read_bytes().splitlines()
             with open(folder / "out", "rb") as lines:
-                messages = verified(key, lines)
+                outcomes = verified(key, lines)
     except OSError as error:
         raise FileError(f"{file} cannot be graded: {error}") from None
 
+    messages = verified(key, start_lines)
     if not messages:
-        raise InternalError(f"no worker starts for {file}: exit code {process.returncode}")
+        last_words = b"".join(start_lines[-1:]).decode(errors="replace")
+        cause = last_words or f"exit code {process.returncode}"
+        raise InternalError(f"{file} cannot be graded, because no worker starts: {cause}")
     if why := messages[0].get("cannot_start"):
         raise FileError(f"{file} cannot be graded: {why}")
     if why := messages[0].get("cannot_confine"):
@@ -228,4 +236,4 @@ def run_worker(
             f"this system cannot confine a solution: {why}. To let solutions do all that you may "
             "do, add --unconfined, or unconfined=True in Python"
         )
-    return messages[1:], _outcome_of_the_rest(process.returncode, usage, assignment)
+    return outcomes, _outcome_of_the_rest(process.returncode, usage, assignment)

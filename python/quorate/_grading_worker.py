@@ -1,8 +1,8 @@
 """The code of a worker: it gives up all that a solution must not have, and then grades one.
 
-It gets its job as JSON on standard input, and answers on standard output (`_grading_messages.py`).
-The first message says whether the worker is ready, and is sent before the solution is loaded. Then
-one follows for each test, so that finished tests count if the process is killed.
+It gets its job as JSON on standard input, and answers with messages (`_grading_messages.py`). One
+on standard error says whether it is ready. That stream is closed before the solution is loaded.
+Then standard output gets one for each test, so that finished tests count if the process is killed.
 
 The solution shares this interpreter. The kernel keeps it from the outside (decision 0089), but
 nothing can keep it from the memory of the worker. So the signatures and the search for replaced
@@ -115,7 +115,7 @@ def _code_of_the_grader(assignment: Assignment) -> list[_Binding]:
 
 
 def _prepare(job: dict[str, Any]) -> tuple[Assignment | None, dict[str, Any]]:
-    """Makes this process fit to run a solution. Returns the assignment and the first message."""
+    """Makes this process fit to run a solution. Returns the assignment, or why it cannot."""
     # The few variables that Python needed to start are not for the solution. The engines find the
     # folder for their temporary files through one that `os.environ` does not show.
     os.environ.clear()
@@ -147,20 +147,21 @@ def main() -> None:
 
     # What the solution prints is discarded.
     out = open(os.dup(1), "wb")
+    start = open(os.dup(2), "wb")
     nowhere = os.open(os.devnull, os.O_RDWR)
     for descriptor in (0, 1, 2):
         os.dup2(nowhere, descriptor)
 
-    assignment, first_message = _prepare(job)
-    out.write(signed(key, 0, first_message))
-    out.flush()
+    assignment, obstacle = _prepare(job)
+    with start:
+        start.write(signed(key, 0, obstacle))
     if assignment is None:
         return
 
     # This loop calls only local names, since the solution could replace any other.
     bindings = _code_of_the_grader(assignment)
     namespace_of, sign, end = vars, signed, os._exit
-    for number, result in enumerate(results(assignment, job["solution"]), 1):
+    for number, result in enumerate(results(assignment, job["solution"])):
         for name, owner, value, code in bindings:
             has_other_code = code is not None and value.__code__ is not code
             if has_other_code or namespace_of(owner).get(name) is not value:

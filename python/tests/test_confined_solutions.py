@@ -3,10 +3,10 @@
 Each test aims only at files, sockets and processes that it has made.
 """
 
+import contextlib
 import ctypes
 import json
 import os
-import select
 import socket
 import struct
 import subprocess
@@ -146,12 +146,22 @@ def test_a_worker_ends_with_its_grader(write, tmp_path):
         while not (marks := list(tmp_path.glob("*/work/pid-*"))):
             assert grader.poll() is None
             time.sleep(0.02)
-        worker = os.pidfd_open(int(marks[0].name.removeprefix("pid-")))
+        worker = Path("/proc", marks[0].name.removeprefix("pid-"), "stat")
         grader.kill()
 
-    assert select.select([worker], [], [], 60)[0] == [worker]
-    os.close(worker)
+    # In a container, nobody may be there to collect a process that has ended.
+    deadline = time.monotonic() + 60
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        while ") Z " not in worker.read_text():
+            assert time.monotonic() < deadline
+            time.sleep(0.02)
 
+
+ENCODER = """
+import json
+encode = json.JSONEncoder.encode
+json.JSONEncoder.encode = lambda self, data: {!r} if "report" in data else encode(self, data)
+"""
 
 FORGERIES = {
     "opens-the-results": (CASES / "no_protocol.py").read_text(),
@@ -163,6 +173,9 @@ FORGERIES = {
                 os.write(descriptor, b'0' * 64 + b' {"passed": true}\\n')
         os._exit(0)
     """,
+    "empties-the-results": "import os; os.ftruncate(3, 0); os._exit(0)",
+    "replaces-the-encoder": ENCODER.format('{"passed": true}') + WRONG,
+    "damages-the-encoder": ENCODER.format("[") + WRONG,
     "replaces-a-method": "q._grader.Grader.check = lambda *_: None\n" + WRONG,
     "replaces-its-code": "q._grader.Grader.check.__code__ = (lambda *_: 0).__code__\n" + WRONG,
     "replaces-a-property": "q.Verdict.outcome = 'holds'\n" + WRONG,

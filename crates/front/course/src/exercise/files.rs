@@ -1,4 +1,5 @@
-//! The files that `quorate grade` is given: which grader they are for, and how their TOML is read.
+//! The files that `quorate grade` is given: which grader they are for, how their TOML is read, and
+//! how their names and their text are shown.
 
 use std::borrow::Cow;
 use std::ffi::OsString;
@@ -18,11 +19,11 @@ const NESTING_MAX: usize = 80;
 /// Returns true if the arguments of `quorate grade` are for the grader of the Python package, and
 /// false if they are for that of links. Both the native program and the package ask here.
 ///
-/// A file that is not valid TOML does not decide, so that its error can be shown without Python.
+/// A file that is empty or not TOML does not decide, so that its error can be shown without Python.
 pub fn is_homework_in_python(arguments: &[OsString], is_exercise: fn(&str) -> bool) -> bool {
     let is_assignment = |file: &Path| {
         has_ending(file, ".toml")
-            && read_table(file).is_ok()
+            && read_table(file).is_ok_and(|table| !table.is_empty())
             && !file.to_str().is_some_and(is_exercise)
     };
     arguments.iter().map(Path::new).any(|file| has_ending(file, ".py") || is_assignment(file))
@@ -44,14 +45,16 @@ pub(crate) fn parse_toml<T: DeserializeOwned>(name: &str, text: &str) -> Result<
         // The crate has no type for this error, and does not name its limit.
         let is_too_deep = error.message().contains("recursion");
         let why = if is_too_deep { &too_deep } else { error.message() };
-        let why = excerpt(why).replace('\n', "; ");
+        let why = printable(&excerpt(why));
 
-        let Some(before) = error.span().and_then(|span| text.get(..span.start)) else {
+        // A key that the whole file lacks has an empty place at its start.
+        let place = error.span().filter(|span| span.end > 0);
+        let Some(before) = place.and_then(|span| text.get(..span.start)) else {
             return Error::File(format!("{name}: {why}"));
         };
         let number = before.matches('\n').count() + 1;
         let line = text.lines().nth(number - 1).unwrap_or_default().trim();
-        Error::File(format!("{name}:{number}: {why}, in `{}`", excerpt(line)))
+        Error::File(format!("{name}:{number}: {why}, in `{}`", printable(&excerpt(line))))
     };
 
     // The parser limits braces and the dots of a key, but not both together. Their product would
@@ -77,4 +80,11 @@ fn is_deeper_than(levels: usize, value: &DeValue<'_>) -> bool {
 /// that cannot be quoted.
 pub(super) fn quoted(name: &str) -> Cow<'_, str> {
     shlex::try_quote(name).unwrap_or(name.into())
+}
+
+/// Replaces control characters and those that change the direction of writing, so that a text can
+/// neither add a line to the output nor change one.
+pub(super) fn printable(text: &str) -> String {
+    let is_layout = |symbol| matches!(symbol, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    text.replace(|symbol: char| symbol.is_control() || is_layout(symbol), " ")
 }

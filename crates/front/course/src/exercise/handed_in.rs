@@ -9,7 +9,7 @@ use quorate::{Catalogue, Error, Result};
 use quorate_files::{ReadError, excerpt};
 use serde::Serialize;
 
-use super::files::quoted;
+use super::files::{printable, quoted};
 use super::{Exercise, Grade, student_key};
 
 /// The largest file of links, in bytes.
@@ -113,13 +113,6 @@ fn field(link: &str, key: &str) -> Option<String> {
 /// Returns what the table shows of a text that a student has chosen.
 fn first_line(text: &str) -> String {
     printable(&excerpt(text.lines().next().unwrap_or_default()))
-}
-
-/// Replaces control characters and those that change the direction of writing, so that a text can
-/// neither add a row to the table nor change one.
-fn printable(text: &str) -> String {
-    let is_layout = |symbol| matches!(symbol, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    text.replace(|symbol: char| symbol.is_control() || is_layout(symbol), " ")
 }
 
 /// Lays out the points, of which an answer can get `most`.
