@@ -97,8 +97,8 @@ def test_a_picture_does_not_replace_its_design(folder):
     assert file.read_text() == code
 
 
-def test_the_message_of_an_assertion_stays_text(folder):
-    printed = quorate("check", "escape.py", cwd=folder).stdout
+def test_the_message_of_an_assertion_stays_text():
+    printed = quorate("check", "escape.py", cwd=CASES / "grading").stdout
     assert "[31mred" in printed and "\x1b" not in printed
 
 

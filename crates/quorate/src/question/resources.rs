@@ -6,7 +6,7 @@
 //!
 //! A question has one deadline, which counts from its first entrance. The engines look at it and
 //! end with what they have. Some work remains then, such as recording a counterexample, and gets a
-//! short *overtime*. At its end the work is given up, whatever it is doing (decision 0089).
+//! short *overtime*. At its end the work is given up, whatever it is doing (decision 0090).
 //!
 //! A *derived* question is one that Quorate makes from the user's, for example with smaller bounds.
 //! A *host* is one process of a search that is spread over several machines.

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::str::FromStr;
 
 use quorate_catalogue::{Catalogue, capabilities};
-use quorate_files::{excerpt, has_ending, read_text};
+use quorate_files::{excerpt, has_ending, parse_toml, read_text};
 use serde_json::Value as Json;
 use toml::Spanned;
 
@@ -132,8 +132,8 @@ impl Question {
         };
 
         // Events keep the order of the file, but keys on which others depend are read first.
-        let table: BTreeMap<Spanned<String>, Json> = toml::from_str(text)
-            .map_err(|error| wrong(error.span().map_or(0, |span| span.start), error.message()))?;
+        let table: BTreeMap<Spanned<String>, Json> = parse_toml(text)
+            .map_err(|error| wrong(error.span.map_or(0, |span| span.start), &error.message))?;
         let mut entries: Vec<_> = table.into_iter().collect();
         entries.sort_by_key(|(key, _)| (precedence(key.get_ref()), key.span().start));
 

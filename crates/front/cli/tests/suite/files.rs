@@ -33,7 +33,10 @@ fn an_output_is_never_a_program_or_an_input() {
         ("prove rounds --certificate".into(), &code),
         ("errata zyzzyva --svg".into(), &code),
         (format!("check {scenario} --trace"), &scenario),
-        (format!("harden {scenario} --upsets 1e-6 --for 1h --target 1e-9 --svg"), &scenario),
+        (
+            format!("harden {scenario} --upsets 1e-7/bit/day --for 1h --target 1e-9 --svg"),
+            &scenario,
+        ),
         (format!("check --node 'true --settings={settings}' --trace"), &settings),
         (format!("replay run.jsonl --node 'true {settings}' --svg"), &settings),
     ] {
@@ -75,7 +78,9 @@ fn a_neighbour_of_an_output_is_left_alone() {
     let neighbours = ["x.part", "x.json.part"].map(|name| write_file(&folder, name, "notes"));
     let output = folder.join("x.json");
 
-    for line in ["sweep paxos --runs 10 --results", "check raft --max-timeouts 2 --memory 1K --checkpoint"] {
+    for line in
+        ["sweep paxos --runs 10 --results", "check raft --max-timeouts 2 --memory 1K --checkpoint"]
+    {
         quorate(&format!("{line} {}", output.display()));
         std::fs::remove_file(&output).expect(line);
         for neighbour in &neighbours {
@@ -147,7 +152,9 @@ fn each_reader_takes_a_byte_order_mark_utf16_and_an_ending_in_capitals() {
 #[test]
 fn an_ending_in_capitals_selects_the_format_of_an_output() {
     let folder = temp_folder("capitals");
-    for (name, part) in [("A.TOML", "protocol = "), ("A.MMD", "sequenceDiagram"), ("A.ITF.JSON", "#meta")] {
+    for (name, part) in
+        [("A.TOML", "protocol = "), ("A.MMD", "sequenceDiagram"), ("A.ITF.JSON", "#meta")]
+    {
         let path = folder.join(name);
         quorate(&format!("run flood-set --trace {}", path.display()));
         assert!(std::fs::read_to_string(path).unwrap().contains(part), "{name}");
@@ -170,6 +177,11 @@ fn an_error_repeats_only_the_ends_of_a_long_line() {
         ("check", "a.toml", format!("protocol = {long}")),
         ("check", "a.toml", format!("protocol = \"om\"\nfaults = \"{long}\"")),
         ("check", "a.toml", format!("n = {}", "[".repeat(100_000))),
+        (
+            "check",
+            "a.toml",
+            format!("n = {}1{}", format!("{{{}a = ", "a.".repeat(70)).repeat(70), "}".repeat(70)),
+        ),
         ("replay", "a.jsonl", format!("{{\"schema\":\"{long}\",\"version\":1}}")),
         ("prove verify", "a.json", format!("\"{long}\"")),
     ] {

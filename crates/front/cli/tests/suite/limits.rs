@@ -41,6 +41,7 @@ fn the_budget_ends_the_reading_of_a_scenario() {
 #[test]
 #[ignore = "needs python3"]
 fn the_memory_ends_the_check_of_a_library_that_floods_the_network() {
-    let adapter = write_file(&temp_folder("flood"), "flood.py", include_str!("libraries/many_sends.py"));
+    let adapter =
+        write_file(&temp_folder("flood"), "flood.py", include_str!("libraries/many_sends.py"));
     assert_stops(&format!("check --node 'python3 {adapter} 500000' --memory 100M"), "--memory");
 }

@@ -55,7 +55,7 @@ fn a_trace_that_cannot_be_repeated_is_shown_drawn_and_converted() {
     let folder = temp_folder("unrepeatable");
     let renamed = read(stored("2bf086be/rounds-lies.jsonl")).replace("\"om\"", "\"gone\"");
     let traces = [
-        (stored("e10b095d/paxos.jsonl"), "voters", "Prepare"),
+        (stored("e10b095d/paxos.jsonl"), "\"votes\"", "prepare"),
         (stored("2bf086be/library.jsonl"), "--node", "fresh-reads"),
         (stored("2bf086be/observed.jsonl"), "a run of real processes", "decides"),
         (write_file(&folder, "renamed.jsonl", renamed), "\"gone\"", "ic2"),
@@ -113,7 +113,8 @@ fn certificates_are_verified() {
 
 #[test]
 fn the_question_of_an_outdated_certificate_is_answered_anew() {
-    for (name, claim) in [("ballots", "proved for all ballots"), ("all-sizes", "proved for all n")] {
+    for (name, claim) in [("ballots", "proved for all ballots"), ("all-sizes", "proved for all n")]
+    {
         let output = run_args(&["prove", "verify", &stored(&format!("e10b095d/{name}.json"))]);
         assert_begins(&output, 0, claim);
         assert!(output.out.contains("answered anew"), "{output:#?}");
@@ -155,7 +156,8 @@ fn a_later_version_is_named_whatever_else_the_file_has() {
 fn a_checkpoint_is_resumed_or_its_search_is_made_anew() {
     let check = "check two-phase-commit -n 3 --max-timeouts 2 --max-crashes 2 --format json";
     let folder = temp_folder("checkpoints");
-    let whole = quorate(&format!("{check} --checkpoint {}", folder.join("unused").display())).json();
+    let whole =
+        quorate(&format!("{check} --checkpoint {}", folder.join("unused").display())).json();
 
     for (commit, note) in [("2bf086be", "was resumed"), ("e10b095d", "began again")] {
         let saved = std::fs::read(stored(&format!("{commit}/search.checkpoint"))).unwrap();
