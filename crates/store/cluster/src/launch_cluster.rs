@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use quorate::Experiment;
 use quorate::internal::NetworkRunner;
+use quorate_files::write_private;
 use quorate_report::Answer;
 use quorate_report::failure::Failure;
 use quorate_terminal::command_error::{CommandError, exit};
@@ -13,7 +14,7 @@ use quorate_terminal::executables::{arguments, name};
 use quorate_terminal::file_io::check_outputs;
 use quorate_terminal::text::{TICKS_PER_MS, quoted};
 use quorate_trace::{Event, EventKind};
-use quorate_wal::durable_files::{create_dir_all, write_file};
+use quorate_wal::private_files::{create_dir_all, restrict, temporary_dir};
 use serde_json::json;
 
 use crate::node::Config;
@@ -45,7 +46,7 @@ pub fn launch(experiment: &Experiment, args: &DecisionArgs) -> Result<u8, Failur
         }
         return run_cluster(experiment, args, folder);
     }
-    let temporary = tempfile::Builder::new().prefix("quorate-").tempdir().map_err(system_error)?;
+    let temporary = temporary_dir(&std::env::temp_dir(), "quorate-").map_err(system_error)?;
     let code = run_cluster(experiment, args, temporary.path())?;
     if code != exit::AS_EXPECTED {
         let _ = temporary.keep();
@@ -88,6 +89,12 @@ fn start(
     folder: &Path,
 ) -> Result<Vec<LocalNodeProcess>, Failure> {
     create_dir_all(folder).map_err(system_error)?;
+    // A folder with other files is the user's, and keeps its mode. The new files are private anyway,
+    // so it does no harm if the mode cannot be changed.
+    if fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_none()) {
+        let _ = restrict(folder);
+    }
+
     let peers: Vec<String> =
         addresses(experiment.group.n, None)?.into_iter().map(|node| node.peers).collect();
     let mut all = Vec::new();
@@ -102,7 +109,7 @@ fn start(
         }
         let question = experiment.question.clone();
         let text = json!(Config { process: number, cluster, peers: peers.clone(), question });
-        write_file(&config, text.to_string().as_bytes()).map_err(system_error)?;
+        write_private(&config, text.to_string().as_bytes()).map_err(system_error)?;
         all.push(LocalNodeProcess::new(name, config));
     }
     for node in &mut all {

@@ -26,6 +26,7 @@ use quorate_terminal::file_io::read_text;
 use quorate_terminal::text::TICKS_PER_MS;
 use quorate_trace::{Footer, TimingAssumptions, Trace};
 use quorate_transport::{DeliveryGuarantee, PeerSecurity, ReceivedMessage};
+use quorate_wal::private_files;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
@@ -140,7 +141,9 @@ fn recording(
     footer.verdict = Outcome::Inconclusive;
     footer.requirements.clear();
     let failed = |error| Failure::file(format!("{} cannot be written: {error}", path.display()));
-    let mut to = BufWriter::new(File::create(path).map_err(failed)?);
+    // The launcher reads the trace while it grows, so it is written in place.
+    let file = private_files::writing().truncate(true).open(path).map_err(failed)?;
+    let mut to = BufWriter::new(file);
     writeln!(to, "{}", json!(header)).map_err(failed)?;
     Ok(TraceRecording::new(
         me,
@@ -252,7 +255,9 @@ async fn run_node(
         let now = node.next_deadline().is_some();
         if waits != Some(now) && !node.is_pending() {
             waits = Some(now);
-            let _ = std::fs::write(idle, if now { "no" } else { "yes" });
+            // It is written in place, because a sync would delay the protocol's steps.
+            let file = private_files::writing().truncate(true).open(idle);
+            let _ = file.and_then(|mut file| file.write_all(if now { b"no" } else { b"yes" }));
         }
     });
     let stopped = stopped.await;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::fs::File;
 use std::io;
 use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
@@ -10,9 +9,12 @@ use std::process::{Child, Command, ExitStatus, Stdio};
 
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::output_queue;
+use quorate_wal::private_files;
 use rustix::process::{Pid, Signal, kill_process};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::prelude::*;
+
+use crate::escapes::EscapingWriter;
 
 /// A node of a local cluster: a child process that runs this same executable.
 #[derive(Debug)]
@@ -36,8 +38,7 @@ impl LocalNodeProcess {
     /// # Errors
     /// If the log cannot be opened, or the program cannot be started.
     pub fn start(&mut self, verb: &str, folder: &Path) -> Result<(), CommandError> {
-        let log = File::options()
-            .create(true)
+        let log = private_files::writing()
             .append(true)
             .open(folder.join(format!("{}.log", self.name)))
             .map_err(system_error)?;
@@ -207,7 +208,7 @@ pub fn init_logging() {
     output_queue::STDERR.start();
     let configured = std::env::var("QUORATE_LOG").ok().and_then(|text| text.parse().ok());
     let filter = configured.unwrap_or_else(|| Targets::new().with_default(LevelFilter::INFO));
-    let to = tracing_subscriber::fmt::layer().with_writer(|| &output_queue::STDERR);
+    let to = tracing_subscriber::fmt::layer().with_writer(|| EscapingWriter(&output_queue::STDERR));
     let _ = tracing_subscriber::registry().with(to.with_filter(filter)).try_init();
 }
 

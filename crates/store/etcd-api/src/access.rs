@@ -25,6 +25,14 @@ pub(crate) fn caller(extensions: &Extensions) -> Caller {
     extensions.get().cloned().unwrap_or_default()
 }
 
+/// Returns the token in a header, which may begin with the scheme `Bearer` (RFC 6750).
+fn without_bearer(header: &[u8]) -> &[u8] {
+    match header.split_at_checked(b"Bearer ".len()) {
+        Some((scheme, token)) if scheme.eq_ignore_ascii_case(b"Bearer ") => token.trim_ascii(),
+        _ => header,
+    }
+}
+
 impl AccessRule {
     fn check(self, users: &AuthStore, caller: &Caller) -> Result<(), AuthError> {
         match self {
@@ -66,7 +74,7 @@ impl<R: Replica> ApiServer<R> {
     fn identify(&self, headers: &HeaderMap, extensions: &Extensions) -> Caller {
         let token = TOKEN_HEADERS.iter().find_map(|name| headers.get(*name));
         match token {
-            Some(token) => self.sessions.caller(&self.replica, token.as_bytes()),
+            Some(token) => self.sessions.caller(&self.replica, without_bearer(token.as_bytes())),
             None => match extensions.get() {
                 Some(CertificateUser(name)) => {
                     Caller::User { name: name.clone(), password_revision: None }

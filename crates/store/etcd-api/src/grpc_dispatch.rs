@@ -10,12 +10,14 @@ use bytes::Bytes;
 use tokio::time::{Instant, timeout_at};
 use tonic::Status;
 use tonic::body::Body;
+use tonic::codec::CompressionEncoding;
 use tonic::codegen::{BoxFuture, Service, StdError};
 use tonic::server::NamedService;
 
 use crate::access::{AccessRule, rule};
 use crate::api_server::ApiServer;
 use crate::grpc_metrics::{CountedResponseBody, GrpcMetrics};
+use crate::message_limit::LimitedMessages;
 use crate::proto::etcdserverpb::auth_server::AuthServer;
 use crate::proto::etcdserverpb::cluster_server::ClusterServer;
 use crate::proto::etcdserverpb::kv_server::KvServer;
@@ -27,9 +29,6 @@ use crate::proto::methods;
 use crate::proto::v3electionpb::election_server::ElectionServer;
 use crate::proto::v3lockpb::lock_server::LockServer;
 use crate::replica::Replica;
-
-/// The bytes by which a gRPC message may exceed the request size limit, as in etcd.
-const OVERHEAD: usize = 512 << 10;
 
 tokio::task_local! {
     /// The time at which the client of the present call times out, if it has named one.
@@ -70,18 +69,27 @@ where
 
 impl<R: Replica> GrpcDispatcher<R> {
     pub(crate) fn new(api: ApiServer<R>) -> Self {
-        let shared = || api.clone();
-        let message_bytes = api.options.max_request_bytes.saturating_add(OVERHEAD);
+        // The limit applies here too, because a message may grow when it is decompressed. Responses
+        // are never compressed: most clients offer gzip unasked, and it would slow them down.
+        macro_rules! service {
+            ($server:ident) => {
+                named(
+                    $server::new(api.clone())
+                        .accept_compressed(CompressionEncoding::Gzip)
+                        .max_decoding_message_size(api.options.max_message_bytes()),
+                )
+            };
+        }
         let services = [
-            named(KvServer::new(shared()).max_decoding_message_size(message_bytes)),
-            named(WatchServer::new(shared())),
-            named(LeaseServer::new(shared())),
-            named(LockServer::new(shared())),
-            named(ElectionServer::new(shared())),
-            named(ClusterServer::new(shared())),
-            named(MaintenanceServer::new(shared())),
-            named(AuthServer::new(shared())),
-            named(HealthServer::new(shared())),
+            service!(KvServer),
+            service!(WatchServer),
+            service!(LeaseServer),
+            service!(LockServer),
+            service!(ElectionServer),
+            service!(ClusterServer),
+            service!(MaintenanceServer),
+            service!(AuthServer),
+            service!(HealthServer),
         ];
         let metrics = Arc::new(GrpcMetrics::new(methods()));
         let method = |(index, path): (usize, &str)| {
@@ -111,7 +119,9 @@ impl<R: Replica> GrpcDispatcher<R> {
         B: http_body::Body<Data = Bytes, Error: Into<StdError>> + Unpin + Send + 'static,
     {
         let call = self.metrics.begin(method.index);
-        let mut request = request.map(|body| Body::new(call.wrap_request(body)));
+        let bytes_max = self.api.options.max_message_bytes();
+        let mut request =
+            request.map(|body| Body::new(LimitedMessages::new(call.wrap_request(body), bytes_max)));
         let deadline = deadline(request.headers()).map(|timeout| Instant::now() + timeout);
         if let Err(status) = self.api.authenticate_call(method.rule, &mut request).await {
             return call.wrap_response(status.into_http());

@@ -6,6 +6,7 @@
 
 mod messages;
 mod routes;
+pub(crate) mod websocket;
 
 use std::sync::Arc;
 
@@ -20,7 +21,6 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Code, Status};
 
-use crate::connection::CertificateUser;
 use crate::grpc_dispatch::GrpcDispatcher;
 use crate::grpc_errors::unimplemented;
 use crate::json::messages::{GrpcMessageReader, JsonObjectReader};
@@ -46,11 +46,11 @@ async fn handle<R: Replica>(
     request: Request<Body>,
 ) -> Response {
     let refusal = match (call(&path), request.method()) {
-        (Some(call), &Method::POST) => {
-            let response = forward(&services, call, request).await;
-            return with_cors(response.unwrap_or_else(|status| error_response(&status)));
+        (Some(call), &Method::POST) => return respond(&services, call, request).await,
+        (Some(call), &Method::GET) if websocket::is_requested(request.headers()) => {
+            return websocket::accept(call, request);
         }
-        (Some(_), &Method::OPTIONS) => with_cors(StatusCode::OK.into_response()),
+        (Some(_), &Method::OPTIONS) => StatusCode::OK.into_response(),
         (Some(_), _) => (StatusCode::METHOD_NOT_ALLOWED, "Method Not Allowed\n").into_response(),
         (None, _) => error_response(&Status::not_found("Not Found")),
     };
@@ -59,28 +59,26 @@ async fn handle<R: Replica>(
     refusal
 }
 
-/// Adds CORS headers that allow any origin, as etcd does. For such requests a browser sends no
-/// client certificate, and a token only if the page has one.
-fn with_cors(mut response: Response) -> Response {
-    let all = [
-        (header::ACCESS_CONTROL_ALLOW_HEADERS, "accept, content-type, authorization"),
-        (header::ACCESS_CONTROL_ALLOW_METHODS, "POST, GET, OPTIONS, PUT, DELETE"),
-        (header::ACCESS_CONTROL_ALLOW_ORIGIN, "*"),
-    ];
-    for (name, value) in all {
-        response.headers_mut().insert(name, HeaderValue::from_static(value));
-    }
-    response
+/// Answers a JSON request, with its result or its error.
+async fn respond<R: Replica>(
+    services: &GrpcDispatcher<R>,
+    call: JsonGatewayMethod,
+    request: Request<Body>,
+) -> Response {
+    forward(services, call, request).await.unwrap_or_else(|status| error_response(&status))
 }
 
 /// Forwards a JSON request to its gRPC service and converts the response.
+///
+/// As in etcd, the client's certificate names no user here, because a browser may attach it to the
+/// request of any page. Only a token does.
 async fn forward<R: Replica>(
     services: &GrpcDispatcher<R>,
     call: JsonGatewayMethod,
     request: Request<Body>,
 ) -> Result<Response, Status> {
     let (parts, body) = request.into_parts();
-    let body = JsonObjectReader::new(body, services.api.options.max_request_bytes);
+    let body = JsonObjectReader::new(body, services.api.options.max_message_bytes());
     let sent = if call.client_streaming {
         streaming_body(&call, body).await?
     } else {
@@ -88,9 +86,6 @@ async fn forward<R: Replica>(
     };
     let mut grpc_request = Request::post(call.path()).body(sent).map_err(internal_error)?;
     copy_metadata(&parts.headers, grpc_request.headers_mut());
-    if let Some(peer) = parts.extensions.get::<CertificateUser>() {
-        grpc_request.extensions_mut().insert(peer.clone());
-    }
     let method = services
         .method(grpc_request.uri().path())
         .ok_or_else(|| unimplemented(grpc_request.uri().path()))?;

@@ -42,8 +42,10 @@ mod lock;
 mod lock_queue;
 mod login;
 mod maintenance;
+mod message_limit;
 mod metrics;
 mod options;
+mod origins;
 pub mod proto;
 mod range_stream;
 mod refusals;
@@ -59,7 +61,8 @@ mod write_batching;
 pub use client::connect;
 pub use connection::{Listener, TlsConfigProvider};
 pub use metrics::{Histogram, MetricsScrape};
-pub use options::{Options, Retention};
+pub use options::{ClientProtection, Options, Retention};
+pub use origins::AllowedOrigins;
 pub use replica::{
     ClusterChange, LeaseTtl, Member, MemberChangeError, ProposalOutcome, Replica, ReplicaStatus,
     Unavailable,

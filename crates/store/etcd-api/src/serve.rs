@@ -5,12 +5,13 @@ use std::error::Error;
 use std::future::{Future, poll_fn};
 use std::io;
 use std::pin::pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 use std::task::Poll;
 
 use axum::Router;
-use axum::http::{Request, Response};
+use axum::http::{Request, Response, StatusCode, header};
+use axum::response::IntoResponse;
 use axum::routing::get;
 use http_body_util::Either;
 use hyper::body::Incoming;
@@ -24,9 +25,11 @@ use tower::ServiceExt;
 
 use crate::api_server::ApiServer;
 use crate::authority::IgnoreAuthority;
-use crate::connection::{AcceptedConnection, Listener};
+use crate::connection::{AcceptedConnection, CertificateUser, Listener};
 use crate::grpc_dispatch::GrpcDispatcher;
 use crate::grpc_metrics::CountedResponseBody;
+use crate::json::websocket::WebSocketCall;
+use crate::origins::add_cors_headers;
 use crate::refusals::RefusalLog;
 use crate::replica::Replica;
 use crate::write_batching::WriteBatchingStream;
@@ -39,6 +42,9 @@ const STREAMS_MAX: u32 = 4096;
 /// that many requests on few connections do not block each other.
 const STREAM_WINDOW: u32 = 1 << 20;
 const CONNECTION_WINDOW: u32 = 16 << 20;
+
+/// Why the request of a web page is refused.
+const FOREIGN_ORIGIN: &str = "the setting cors does not list the origin of the request";
 
 /// The request handlers: the gRPC services and the plain HTTP routes.
 struct RequestHandlers<R> {
@@ -59,7 +65,7 @@ pub async fn serve<R: Replica>(
 ) {
     let (stop, stopped) = watch::channel(false);
     let grpc = Arc::new(GrpcDispatcher::new(ApiServer::new(replica, stopped)));
-    let (api, options) = (grpc.api.clone(), *grpc.api.options);
+    let (api, options) = (grpc.api.clone(), grpc.api.options.clone());
     let monitoring = http::monitoring(api.clone(), grpc.metrics.clone());
     let plain = monitoring.clone().route("/version", get(http::version));
     let plain = plain.merge(json::router(grpc.clone())).fallback(http::not_found);
@@ -101,12 +107,13 @@ impl<R: Replica> RequestHandlers<R> {
     async fn serve_connection(self: Arc<Self>, accepted: AcceptedConnection) {
         let AcceptedConnection { connection, from, permit: _permit, is_monitoring } = accepted;
         let (peer, has_request) = (connection.peer(), AtomicBool::new(false));
+        let upgraded = Arc::new(OnceLock::<WebSocketCall>::new());
         let service = service_fn(|mut request: Request<Incoming>| {
             if let Some(peer) = &peer {
                 request.extensions_mut().insert(peer.clone());
             }
             has_request.store(true, Relaxed);
-            Arc::clone(&self).route(request, is_monitoring)
+            Arc::clone(&self).route(request, is_monitoring, Arc::clone(&upgraded))
         });
         let mut builder = Builder::new(TokioExecutor::new());
         let timeout = self.grpc.api.options.client_timeout;
@@ -128,7 +135,8 @@ impl<R: Replica> RequestHandlers<R> {
             !has_request.load(Relaxed) && !stream.has_written()
         };
         let mut serving = pin!(async {
-            let mut open = pin!(builder.serve_connection(TokioIo::new(stream.clone()), service));
+            let connection = TokioIo::new(stream.clone());
+            let mut open = Box::pin(builder.serve_connection_with_upgrades(connection, service));
             let refusal = tokio::select! {
                 biased;
                 ended = open.as_mut() => ended.err().and_then(|error| refusal(&*error)),
@@ -140,6 +148,12 @@ impl<R: Replica> RequestHandlers<R> {
             };
             if let Some(reason) = refusal.filter(|_| !has_request.load(Relaxed)) {
                 self.refusals.warn(Some(from), &reason);
+            }
+
+            // If the connection has failed during the handshake, only this drop tells the call so.
+            drop(open);
+            if let Some(call) = upgraded.get() {
+                Box::pin(call.clone().serve(&self.grpc)).await;
             }
         });
         let (mut has_yielded, mut has_ended) = (false, false);
@@ -160,17 +174,41 @@ impl<R: Replica> RequestHandlers<R> {
         .await;
     }
 
+    /// Answers one request. If that opens a WebSocket, its call is put into `upgraded`.
     async fn route(
         self: Arc<Self>,
-        request: Request<Incoming>,
+        mut request: Request<Incoming>,
         is_monitoring: bool,
+        upgraded: Arc<OnceLock<WebSocketCall>>,
     ) -> Result<Response<Either<CountedResponseBody, axum::body::Body>>, Infallible> {
+        // This comes before all routes, since a page can also post a message to a path of gRPC.
+        let origin = request.headers().get(header::ORIGIN).cloned();
+        if let Some(origin) = &origin {
+            if !self.grpc.api.options.origins.allow(origin, request.headers()) {
+                self.refusals.warn(None, FOREIGN_ORIGIN);
+                let refusal = (StatusCode::FORBIDDEN, format!("Forbidden: {FOREIGN_ORIGIN}\n"));
+                return Ok(refusal.into_response().map(Either::Right));
+            }
+            // A browser attaches its user's certificate without being asked by the page.
+            request.extensions_mut().remove::<CertificateUser>();
+        }
+
         let router = if is_monitoring { &self.monitoring } else { &self.plain };
-        Ok(match self.grpc.method(request.uri().path()).filter(|_| !is_monitoring) {
+        let mut response = match self.grpc.method(request.uri().path()).filter(|_| !is_monitoring) {
             Some(method) => self.grpc.call(method, request).await.map(Either::Left),
-            // Boxed, or the future of every gRPC call would include its size.
-            None => Box::pin(router.clone().oneshot(request)).await?.map(Either::Right),
-        })
+            None => {
+                // Boxed, or the future of every gRPC call would include its size.
+                let mut response = Box::pin(router.clone().oneshot(request)).await?;
+                if let Some(call) = response.extensions_mut().remove() {
+                    upgraded.get_or_init(|| call);
+                }
+                response.map(Either::Right)
+            }
+        };
+        if let Some(origin) = origin {
+            add_cors_headers(response.headers_mut(), origin);
+        }
+        Ok(response)
     }
 }
 

@@ -9,7 +9,7 @@ use tonic::Status;
 use tonic::codegen::BoxStream;
 
 use crate::api_server::ApiServer;
-use crate::backup::{SnapshotHasher, save};
+use crate::backup::{SnapshotHasher, save_protected};
 use crate::proto::etcdserverpb::SnapshotResponse;
 use crate::replica::{Replica, Unavailable};
 use crate::{CLUSTER_VERSION, grpc_errors};
@@ -61,7 +61,7 @@ impl<R: Replica> ApiServer<R> {
             let _permit = permit;
             let dir = self.replica.temp_dir();
             let written = tempfile::tempfile_in(&dir).and_then(|file| {
-                save(&file, &self.replica.read(Clone::clone))?;
+                save_protected(&file, &self.replica.read(Clone::clone), self.options.protection)?;
                 Ok(file)
             });
             if let Err(error) = written.and_then(|file| send(file, &to)) {

@@ -1,23 +1,25 @@
 //! The command `backup`: saves a group's store to a file.
 
 use std::fs::File;
-use std::io::{self, Write};
-use std::path::PathBuf;
+use std::io::{self, Seek, Write};
+use std::os::fd::AsFd;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use quorate_etcd_api::backup::{ChecksumStatus, load_from};
+use quorate_etcd_api::backup::load_like;
 use quorate_etcd_api::proto::etcdserverpb::SnapshotRequest;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
+use quorate_files::{NewFile, check_output};
 use quorate_mvcc::{RECENT_BYTES, Store, ValueFile};
-use tempfile::NamedTempFile;
 
 use crate::endpoint::{LoginArgs, MemberList, TlsArgs};
 use crate::network_runtime;
 use crate::new_group::parent_dir;
+use crate::text::print;
 use quorate_cluster::processes::system_error;
 use quorate_terminal::command_error::{CommandError, exit};
-use quorate_terminal::output::print;
 
 /// The command-line options of `backup`, which saves a running store to a file.
 #[derive(Args, Debug)]
@@ -67,25 +69,43 @@ impl ValueFile for NoValues {
 /// Runs `backup`: downloads a snapshot from one process, verifies it, and saves it atomically.
 pub(crate) fn backup(args: &BackupArgs) -> Result<u8, CommandError> {
     let shown = args.file.display();
-    let write_error = |error| CommandError::file(format!("{shown} cannot be written: {error}"));
-    let mut file = NamedTempFile::new_in(parent_dir(&args.file)).map_err(write_error)?;
-    network_runtime()?.block_on(receive(args, &mut file))?;
-    file.as_file().sync_all().map_err(write_error)?;
+    if is_stream(&args.file) {
+        return Err(CommandError::usage(format!(
+            "{shown} is a device, a pipe or the standard output: name a file for the backup"
+        )));
+    }
+    check_output(&args.file, &args.tls.files())?;
 
-    // Load the file once now, so that an unusable backup is noticed before it is needed.
+    // The download has no name, so an interrupted one leaves nothing behind.
+    let write_error = |error| CommandError::file(format!("{shown} cannot be written: {error}"));
+    let mut download = tempfile::tempfile_in(parent_dir(&args.file)).map_err(write_error)?;
+    network_runtime()?.block_on(receive(args, &mut download))?;
+
+    // Load it once now, so that an unusable backup is noticed before it replaces a good one.
     let like = Store::with_file(Arc::new(NoValues), RECENT_BYTES);
-    let store = match load_from(file.path(), false, &like) {
-        Ok((store, ChecksumStatus::Valid)) => store,
-        Ok(_) => return Err(CommandError::file(format!("{shown}: it came without its hash"))),
-        Err(error) => return Err(CommandError::file(format!("{shown}: {error}"))),
-    };
-    file.persist(&args.file).map_err(|error| write_error(error.error))?;
-    File::open(parent_dir(&args.file)).and_then(|parent| parent.sync_all()).map_err(write_error)?;
+    let store = load_like(&download, &like);
+    let store = store.map_err(|error| CommandError::file(format!("{shown}: {error}")))?;
+
+    let saved = NewFile::create_private(&args.file).and_then(|mut file| {
+        download.rewind()?;
+        io::copy(&mut download, &mut file)?;
+        file.commit()
+    });
+    saved.map_err(write_error)?;
     print(&format!("{shown} has {}\n", describe(&store)))?;
     Ok(exit::AS_EXPECTED)
 }
 
-async fn receive(args: &BackupArgs, file: &mut NamedTempFile) -> Result<(), CommandError> {
+/// Returns true if `path` is no file that a backup can replace. Standard output counts even if it
+/// leads to a file, because the summary would then be written into the backup.
+fn is_stream(path: &Path) -> bool {
+    let Ok(target) = path.metadata() else { return false };
+    let stdout = io::stdout().as_fd().try_clone_to_owned().and_then(|fd| File::from(fd).metadata());
+    let is_stdout = stdout.is_ok_and(|out| (out.dev(), out.ino()) == (target.dev(), target.ino()));
+    is_stdout || !(target.is_file() || target.is_dir())
+}
+
+async fn receive(args: &BackupArgs, file: &mut File) -> Result<(), CommandError> {
     let failed = |text: String| CommandError { code: exit::NOT_AS_EXPECTED, text };
     let endpoints = Vec::from_iter(args.from.iter().map(|address| args.tls.endpoint(address)));
     let endpoint = match &endpoints[..] {

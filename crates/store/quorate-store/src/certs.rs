@@ -8,6 +8,7 @@ use quorate_server::{
     make_member_certificates,
 };
 
+use crate::text::{argument, print};
 use crate::to_failure;
 use quorate_cluster::processes::random_id;
 use quorate_terminal::command_error::{CommandError, exit};
@@ -56,7 +57,7 @@ pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
     if !args.member.is_empty() {
         make_member_certificates(&args.folder, &args.member, args.renew)
             .map_err(|error| to_failure(&error))?;
-        quorate_terminal::output::print(&format!(
+        print(&format!(
             "The certificates are in {}, good for ten years. A process reads its own when it \
              starts.\n",
             args.folder.display()
@@ -77,18 +78,20 @@ pub(crate) fn certs(args: &CertsArgs) -> Result<u8, CommandError> {
     }
     make_certificates(&args.folder, cluster, all).map_err(|error| to_failure(&error))?;
     let (folder, last) = (args.folder.display(), all - 1);
-    quorate_terminal::output::print(&format!(
+    // A string of JSON is also one of TOML.
+    let setting = serde_json::Value::from(folder.to_string());
+    print(&format!(
         "Certificates of p0 to p{last} in cluster {cluster:x} are in {folder}, good for ten \
          years.\n\nEach process needs ca.pem and its own two files, p0.pem and p0.key for p0, and \
-         in its file:\n\n  cluster = \"{cluster:x}\"\n  certificates = \"{folder}\"\n\nKeep \
+         in its file:\n\n  cluster = \"{cluster:x}\"\n  certificates = {setting}\n\nKeep \
          ca.key away from all of them: it signs further certificates, with --member.\n"
     ))?;
     if let Some(gateways) = args.gateways {
         make_keys(&args.folder, cluster, args.nodes, gateways)
             .map_err(|error| to_failure(&error))?;
-        quorate_terminal::output::print(&format!(
+        print(&format!(
             "\nThe gateways begin with p{}. Each process also needs public.toml and its own secret \
-             key, p0.secret for p0:\n\n  keys = \"{folder}\"\n",
+             key, p0.secret for p0:\n\n  keys = {setting}\n",
             args.nodes
         ))?;
     }
@@ -101,19 +104,22 @@ fn for_clients(args: &CertsArgs) -> Result<u8, CommandError> {
     make_client_certificates(folder, &args.server, &args.user, args.renew)
         .map_err(|error| to_failure(&error))?;
     let mut text = format!("Certificates for clients are in {shown}, good for ten years.\n");
+    let file = |stem: &str, ending: &str| argument(folder.join(format!("{stem}.{ending}")));
+    let authority = file("clients", "pem");
     if !args.server.is_empty() {
+        let (program, certificate, key) = (name(), file("server", "pem"), file("server", "key"));
         text += &format!(
-            "\nTo start a cluster with them:\n\n  {program} up raft --cert-file {shown}/server.pem \
-             --key-file {shown}/server.key --trusted-ca-file {shown}/clients.pem\n",
-            program = name()
+            "\nTo start a cluster with them:\n\n  {program} up raft --cert-file {certificate} \
+             --key-file {key} --trusted-ca-file {authority}\n"
         );
     }
     if let Some(user) = args.user.first() {
+        let (certificate, key) = (file(user, "pem"), file(user, "key"));
         text += &format!(
-            "\nTo use it as {user}:\n\n  etcdctl --endpoints https://ADDRESS --cacert \
-             {shown}/clients.pem --cert {shown}/{user}.pem --key {shown}/{user}.key get greeting\n"
+            "\nTo use it as {user}:\n\n  etcdctl --endpoints https://ADDRESS --cacert {authority} \
+             --cert {certificate} --key {key} get greeting\n"
         );
     }
-    quorate_terminal::output::print(&text)?;
+    print(&text)?;
     Ok(exit::AS_EXPECTED)
 }

@@ -144,6 +144,11 @@ pub(super) struct TlsArgs {
 }
 
 impl TlsArgs {
+    /// Returns the files that these options name.
+    pub(super) fn files(&self) -> Vec<&PathBuf> {
+        [&self.cacert, &self.cert, &self.key].into_iter().flatten().collect()
+    }
+
     /// Returns the endpoint for an address, which may start with `https://` or `http://`.
     pub(super) fn endpoint(&self, at: &str) -> MemberEndpoint {
         let at = at.trim_start_matches("https://").trim_start_matches("http://").into();

@@ -1,16 +1,14 @@
 //! The command `evidence`: checks, with public keys alone, that a member has lied.
 
-use std::io::Read;
 use std::path::PathBuf;
 
 use clap::Args;
-use quorate_server::read_public_keys;
+use quorate_files::{excerpt, read_text};
 use quorate_server::replication::Evidence;
+use quorate_server::{EVIDENCE_BYTES_MAX, read_public_keys};
 use quorate_terminal::command_error::{CommandError, exit};
-use quorate_terminal::output::print;
 
-/// No file of evidence has this many bytes.
-const FILE_BYTES_MAX: u64 = 1 << 16;
+use crate::text::print;
 
 /// The command-line options of `evidence`.
 #[derive(Args, Debug)]
@@ -25,12 +23,10 @@ pub(crate) struct EvidenceArgs {
 /// Runs `evidence`. The exit code is 0 only if the file convicts a member.
 pub(crate) fn evidence(args: &EvidenceArgs) -> Result<u8, CommandError> {
     let keys = read_public_keys(&args.keys).map_err(|why| CommandError::file(why.to_string()))?;
-    let (shown, mut text) = (args.file.display(), String::new());
-    std::fs::File::open(&args.file)
-        .and_then(|file| file.take(FILE_BYTES_MAX).read_to_string(&mut text))
-        .map_err(|error| CommandError::file(format!("{shown} cannot be read: {error}")))?;
-    let checked = Evidence::from_json(&text, &keys)
-        .map_err(|why| CommandError::file(format!("{shown} is no file of evidence: {why}")))?;
+    let (shown, text) = (args.file.display(), read_text(&args.file, EVIDENCE_BYTES_MAX)?);
+    let checked = Evidence::from_json(&text, &keys).map_err(|why| {
+        CommandError::file(format!("{shown} is no file of evidence: {}", excerpt(&why.to_string())))
+    })?;
     match checked {
         Ok(evidence) => {
             let [one, other] = evidence.votes().map(|signed| signed.vote);
@@ -41,7 +37,7 @@ pub(crate) fn evidence(args: &EvidenceArgs) -> Result<u8, CommandError> {
             Ok(exit::AS_EXPECTED)
         }
         Err(why) => {
-            print(&format!("nobody is convicted: {why}\n"))?;
+            print(&format!("nobody is convicted: {}\n", excerpt(&why.to_string())))?;
             Ok(exit::NOT_AS_EXPECTED)
         }
     }

@@ -8,15 +8,15 @@ use quorate_etcd_api::proto::etcdserverpb::cluster_client::ClusterClient;
 use quorate_server::{
     Config, MEMBER_SLOTS_MAX, MemberAddresses, ServerError, create_log, member_id,
 };
-use quorate_wal::durable_files::create_dir_all;
+use quorate_wal::private_files::create_dir_all;
 
 use crate::endpoint::{LoginArgs, MemberEndpoint, MemberList};
 use crate::new_group::{config_path, parent_dir};
+use crate::text::{argument, print};
 use crate::{network_runtime, to_failure};
 use quorate_cluster::processes::addresses;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
-use quorate_terminal::output::print;
 
 /// The command-line options of `join`, which adds a new member to a running cluster.
 #[derive(Args, Debug)]
@@ -63,6 +63,12 @@ pub(crate) fn join(args: &JoinArgs) -> Result<u8, CommandError> {
     let at = config_path(folder, number);
     let rebased = create_dir_all(folder).and_then(|()| config.rebase(parent, folder));
     let made = rebased.map_err(ServerError::System).and_then(|()| {
+        // Numbers are never reused, so such a file is not this member's.
+        if at.exists() {
+            let text =
+                format!("{} is there already: name another folder with --data", at.display());
+            return Err(ServerError::Settings(text));
+        }
         // The member's number was unknown until now, so its certificate may not exist yet.
         create_log(&Config { certificates: None, ..config.clone() }.settings(folder)?)?;
         config.write(&at)
@@ -73,7 +79,7 @@ pub(crate) fn join(args: &JoinArgs) -> Result<u8, CommandError> {
         ..to_failure(&error)
     })?;
     let role = if args.learner { "learns" } else { "votes" };
-    let start = format!("{} serve --config {}", name(), at.display());
+    let start = format!("{} serve --config {}", name(), argument(&at));
     print(&format!(
         "p{number} is member {id:x} of the cluster. It {role} once it runs and has all data:\n\n  \
          {start}\n"

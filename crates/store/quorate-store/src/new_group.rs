@@ -18,6 +18,11 @@ use quorate_terminal::command_error::CommandError;
 /// reused. A cluster of three can replace 29.
 const MEMBER_SLOTS: u16 = 32;
 
+/// The folders within a group that have the certificates of its processes, and the keys with which
+/// they sign.
+pub(super) const CERTIFICATES: &str = "certificates";
+pub(super) const SIGNING_KEYS: &str = "signing-keys";
+
 /// The settings of a new group on this machine.
 pub(super) struct NewClusterSettings<'a> {
     pub(super) protocol: &'a str,
@@ -91,7 +96,7 @@ impl NewClusterSettings<'_> {
         let cluster = random_id()?;
         // Clients find the first gateway at the port that is given.
         members.rotate_left(gateways.into());
-        let keys = (gateways > 0).then(|| PathBuf::from("signing-keys"));
+        let keys = (gateways > 0).then(|| PathBuf::from(SIGNING_KEYS));
         if let Some(keys) = keys.as_ref().map(|keys| folder.join(keys)) {
             // These would be the keys of a group whose creation was interrupted.
             let _ = std::fs::remove_file(keys.join(PUBLIC_KEYS_FILE));

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use quorate_cluster::processes::system_error;
+use quorate_files::has_ending;
 use quorate_server::replication::PublicKeys;
 use quorate_server::{Config, FolderReport};
 use quorate_terminal::command_error::CommandError;
@@ -32,9 +33,7 @@ impl OldSettings {
         let above = paths.iter().flatten().flat_map(|data| data.ancestors().skip(1).take(2));
         let files = above.flat_map(fs::read_dir).flatten().flatten().map(|entry| entry.path());
         files
-            .filter(|file| {
-                file.extension().is_some_and(|ending| ending == "toml") && file.is_file()
-            })
+            .filter(|file| has_ending(file, ".toml") && file.is_file())
             .filter_map(|file| Self::read(&file).ok())
             .filter(|old| u64::from_str_radix(&old.config.cluster, 16) == Ok(owner.cluster))
             .min_by_key(|old| {
@@ -82,9 +81,10 @@ impl OldSettings {
     }
 
     /// Says in sentences which settings a new cluster on `protocol` has got, and which it has not.
-    pub(super) fn describe(&self, protocol: &str) -> String {
+    pub(super) fn describe(&self, protocol: &str, drops_tls: bool) -> String {
         let mut text = format!("It has the settings of {}", self.file.display());
         text += match &self.config.clients {
+            Some(_) if drops_tls => ", but no TLS for clients, as --no-tls asks.",
             Some(_) => ", and uses the same files for TLS with clients.",
             None => ". As there, traffic with clients is not encrypted.",
         };

@@ -8,25 +8,29 @@ use std::time::{Duration, UNIX_EPOCH};
 use bytesize::ByteSize;
 use clap::Args;
 use clap::builder::PossibleValuesParser;
-use quorate_etcd_api::backup::{ChecksumStatus, Error, load_from};
+use quorate_etcd_api::ClientProtection;
+use quorate_etcd_api::backup::{Error, Integrity, SkippedChecks, load_from};
 use quorate_mvcc::{Quota, REVISION_MAX};
 use quorate_server::replication::{PublicKeys, STORE_PROTOCOLS};
 use quorate_server::{
     Config, DataFolder, FolderReport, InitialStore, MemberAddresses, ServerError,
     make_certificates, read_public_keys, write_public_keys,
 };
-use quorate_wal::durable_files::create_dir_all;
+use quorate_wal::private_files::{create_dir_all, temporary_dir};
 use tempfile::TempDir;
 
 use crate::backup::describe;
 use crate::byzantine_group::SIMPLEX;
-use crate::new_group::{NewClusterSettings, group_size, initialise, parent_dir};
+use crate::new_group::{
+    CERTIFICATES, NewClusterSettings, config_path, group_size, initialise, parent_dir,
+};
 use crate::old_settings::OldSettings;
+use crate::text::{argument, print};
 use crate::to_failure;
 use quorate_cluster::processes::system_error;
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
-use quorate_terminal::output::print;
+use quorate_terminal::text::quoted;
 
 /// The revision of a restored group counts the ticks since the start of 2026, 50,000 a second.
 const CLOCK_START: Duration = Duration::from_secs(1_767_225_600);
@@ -34,8 +38,6 @@ const TICK_MICROS: u64 = 20;
 /// Lua's cjson prints only 14 digits of a number. A group that starts below this revision has room
 /// for 10^13 writes before it needs more. The clock reaches it in 2083.
 const SHORT_REVISION_MAX: u64 = 90_000_000_000_000;
-/// The folder within a new group that has the certificates of its processes.
-const CERTIFICATES: &str = "certificates";
 
 /// The command-line options of `restore`, which creates a new cluster from a backup.
 #[derive(Args, Debug)]
@@ -76,9 +78,15 @@ pub(crate) struct RestoreArgs {
     /// would be reused, and those clients would miss changes.
     #[arg(long, value_name = "N")]
     raise: Option<u64>,
-    /// Read the file even if the SHA-256 at its end is wrong
+    /// Read the file even if the SHA-256 at its end is wrong or missing
     #[arg(long)]
     skip_hash_check: bool,
+    /// Read the folder of an etcd even if its database lacks writes that are in its log
+    #[arg(long)]
+    ignore_etcd_log: bool,
+    /// Serve clients without TLS and without client certificates, whatever the old cluster did
+    #[arg(long)]
+    no_tls: bool,
 }
 
 /// Parses the client address of a process. Its peers reach it one port higher.
@@ -92,28 +100,43 @@ fn parse_address(text: &str) -> Result<MemberAddresses, &'static str> {
     }
 }
 
-/// Loads a backup or the database of etcd. Returns what it may lack, in sentences.
-fn read_backup(args: &RestoreArgs, into: &mut InitialStore) -> Result<String, CommandError> {
+/// Loads a backup or the database of etcd. Returns what it may lack, in sentences, and how its
+/// clients were protected.
+fn read_backup(
+    args: &RestoreArgs,
+    into: &mut InitialStore,
+) -> Result<(String, ClientProtection), CommandError> {
     let shown = args.file.display();
-    let (store, checksum) =
-        load_from(&args.file, args.skip_hash_check, &into.store).map_err(|error| {
-            CommandError::file(match error {
-                Error::Io(_) => format!("{shown} cannot be read: {error}"),
-                Error::HashMismatch => format!("{shown}: {error}, or --skip-hash-check"),
-                _ => format!("{shown}: {error}"),
-            })
-        })?;
-    into.store = store;
-    Ok(match checksum {
-        ChecksumStatus::Valid => {
+    let skipped = SkippedChecks { hash: args.skip_hash_check, etcd_log: args.ignore_etcd_log };
+    let (database, integrity) = load_from(&args.file, skipped, &into.store).map_err(|error| {
+        CommandError::file(match error {
+            Error::Io(_) => format!("{shown} cannot be read: {error}"),
+            Error::HashMismatch | Error::HashMissing => {
+                format!("{shown}: {error}, or --skip-hash-check")
+            }
+            Error::LogAhead | Error::LogDamaged => {
+                format!("{shown}: {error}. To accept the loss instead, add --ignore-etcd-log")
+            }
+            _ => format!("{shown}: {error}"),
+        })
+    })?;
+    into.store = database.store;
+
+    let no_hash = format!("{shown} has no hash, so damage may go unnoticed.");
+    let caveat = match integrity {
+        Integrity::HashValid => {
             format!("It lacks all writes after revision {}.", into.store.revision())
         }
-        ChecksumStatus::Missing => format!(
-            "{shown} has no hash, so damage may go unnoticed.\nIt may lack etcd's last writes: \
-             those are only in etcd's log, which is not read."
+        Integrity::HashWrong => format!("The hash of {shown} is wrong: keys may be damaged."),
+        Integrity::LogApplied => format!(
+            "{no_hash}\nIt has all writes in the log of this etcd. Other members may have later ones."
         ),
-        ChecksumStatus::Mismatch => format!("The hash of {shown} is wrong: keys may be damaged."),
-    })
+        Integrity::HashMissing | Integrity::LogIgnored => format!(
+            "{no_hash}\nIt may lack etcd's last writes: those are only in etcd's log, which is not \
+             applied."
+        ),
+    };
+    Ok((caveat, database.protection))
 }
 
 /// Says in sentences what the store from the folder of a process may lack.
@@ -184,6 +207,8 @@ struct OldGroup {
     keys: Option<PublicKeys>,
     /// The number of its voting members, or 0 if that is unknown.
     voters: usize,
+    /// How it has protected its clients, as far as the backup or the folder records that.
+    protection: ClientProtection,
 }
 
 impl OldGroup {
@@ -194,16 +219,18 @@ impl OldGroup {
     ) -> Result<(Self, String), CommandError> {
         let mut settings = args.like.as_deref().map(OldSettings::read).transpose()?;
         let source = DataFolder::find(&args.file).map_err(|error| to_failure(&error))?;
-        let (caveat, keys) = match source {
+        let (caveat, keys, protection) = match source {
             Some(folder) => {
                 let report = folder.read(initial).map_err(|error| to_failure(&error))?;
                 settings = settings.or_else(|| OldSettings::find(&args.file, &report));
                 let keys = folder.public_keys().cloned();
-                (folder_caveat(report, initial.store.revision(), keys.is_some()), keys)
+                let caveat = folder_caveat(report, initial.store.revision(), keys.is_some());
+                (caveat, keys, folder.protection)
             }
             None => {
                 let keys = settings.as_ref().map_or(Ok(None), OldSettings::public_keys)?;
-                (read_backup(args, initial)?, keys)
+                let (caveat, protection) = read_backup(args, initial)?;
+                (caveat, keys, protection)
             }
         };
         let stored = initial.store.members().iter().filter(|(_, member)| !member.learner).count();
@@ -213,7 +240,31 @@ impl OldGroup {
             None if stored > 0 => stored,
             None => listed.filter(|member| !member.peers.is_empty()).count(),
         };
-        Ok((Self { settings, keys, voters }, caveat))
+        Ok((Self { settings, keys, voters, protection }, caveat))
+    }
+
+    /// Fails if the new cluster would protect its clients less than the old one, unless `--no-tls`
+    /// asks for that.
+    fn refuse_to_drop_tls(&self, args: &RestoreArgs) -> Result<(), CommandError> {
+        let kept = self.settings.as_ref().map(|old| old.config.protection());
+        let why = match (self.protection, kept.unwrap_or(ClientProtection::None)) {
+            _ if args.no_tls => return Ok(()),
+            (ClientProtection::Certificates, ClientProtection::None | ClientProtection::Tls) => {
+                "the old cluster has required client certificates, and the new one would not"
+            }
+            (ClientProtection::Tls, ClientProtection::None) => {
+                "the old cluster has served its clients with TLS, and the new one would not"
+            }
+            // A snapshot of etcd records no TLS even if there was some. So without the settings,
+            // nothing shows that the keys may be open to the network.
+            _ if kept.is_none() && !args.addresses.is_empty() => {
+                "no old settings were found, so anybody who reaches --addresses could connect"
+            }
+            _ => return Ok(()),
+        };
+        Err(CommandError::usage(format!(
+            "{why}: name the configuration of an old member with --like FILE, or add --no-tls"
+        )))
     }
 
     /// Returns the protocol and the size of the new cluster: as the options say, or else as before.
@@ -246,20 +297,23 @@ impl OldGroup {
     /// Writes the new cluster to `folder`. Returns true if its processes have certificates.
     fn create_successor(
         &self,
-        (group, addresses): (&NewClusterSettings<'_>, &[MemberAddresses]),
+        (group, args): (&NewClusterSettings<'_>, &RestoreArgs),
         folder: &Path,
         initial: &InitialStore,
     ) -> Result<bool, CommandError> {
         let had_certificates = self.settings.iter().any(|old| old.config.certificates.is_some());
-        let has_certificates = had_certificates || !addresses.is_empty();
+        let has_certificates = had_certificates || !args.addresses.is_empty();
         let mut configs = group.configs(folder)?;
         for (config, _) in &mut configs {
-            if !addresses.is_empty() {
-                config.members = addresses.into();
+            if !args.addresses.is_empty() {
+                config.members.clone_from(&args.addresses);
             }
             config.certificates = has_certificates.then(|| CERTIFICATES.into());
             if let Some(old) = &self.settings {
                 old.apply(config, folder)?;
+            }
+            if args.no_tls {
+                config.clients = None;
             }
         }
         self.write_credentials(&configs[0].0, folder)
@@ -304,7 +358,7 @@ fn unfinished_folder(args: &RestoreArgs) -> Result<TempDir, CommandError> {
         return Err(CommandError::usage(text));
     }
     create_dir_all(parent).map_err(system_error)?;
-    tempfile::Builder::new().prefix("unfinished-restore-").tempdir_in(parent).map_err(system_error)
+    temporary_dir(parent, "unfinished-restore-").map_err(system_error)
 }
 
 /// Runs `restore`: creates a new group from a backup or a folder. Its directory appears atomically.
@@ -312,6 +366,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
     let (new, folder) = (unfinished_folder(args)?, args.data.display());
     let mut initial = InitialStore::new(new.path()).map_err(system_error)?;
     let (old, mut caveat) = OldGroup::read(args, &mut initial)?;
+    old.refuse_to_drop_tls(args)?;
     let (saved, quota) = (describe(&initial.store), initial.store.quota().bytes);
     let (revision, warning) = first_revision(initial.store.revision().unsigned_abs(), args.raise)?;
     initial.store.begin_new_group(revision);
@@ -322,7 +377,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
     if initial.store.bytes() > (Quota { bytes, member: 0 }).limit() {
         caveat += "\nIt is larger than its quota, and takes no put until you raise that.";
     }
-    let created = old.create_successor((&group, &args.addresses), new.path(), &initial);
+    let created = old.create_successor((&group, args), new.path(), &initial);
     let has_certificates = created.map_err(|error| CommandError {
         text: format!("{folder} is not made: {}", error.text),
         ..error
@@ -334,7 +389,7 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
     File::open(parent_dir(&args.data)).and_then(|dir| dir.sync_all()).map_err(system_error)?;
 
     let (program, protocol, nodes) = (name(), group.protocol, group.nodes);
-    let settings = old.settings.as_ref().map(|old| old.describe(protocol));
+    let settings = old.settings.as_ref().map(|old| old.describe(protocol, args.no_tls));
     let settings = settings.as_deref().unwrap_or(NO_SETTINGS_WARNING);
     let links = match has_certificates {
         true => format!(
@@ -347,11 +402,13 @@ pub(crate) fn restore(args: &RestoreArgs) -> Result<u8, CommandError> {
     };
     let start = match args.addresses.is_empty() {
         true => {
-            format!("To start it:\n\n  {program} up {protocol} --nodes {nodes} --keep {folder}")
+            let (protocol, data) = (quoted(protocol), argument(&args.data));
+            format!("To start it:\n\n  {program} up {protocol} --nodes {nodes} --keep {data}")
         }
         false => format!(
             "It has {nodes} members. The machine of p0 needs p0, p0.* and what p0.toml names, and \
-             runs:\n\n  {program} serve --config {folder}/p0.toml"
+             runs:\n\n  {program} serve --config {}",
+            argument(config_path(&args.data, 0))
         ),
     };
     print(&format!(

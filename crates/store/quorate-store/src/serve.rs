@@ -10,6 +10,8 @@ use quorate_terminal::output_queue;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::byzantine_group::Role;
+use crate::text::argument;
+use crate::up_args::origins;
 use crate::{network_runtime, to_failure};
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
@@ -26,19 +28,26 @@ pub(crate) struct ServeArgs {
     /// could lose confirmed writes.
     #[arg(long)]
     new: bool,
+    /// Let the web pages of these origins use the store, in place of those in the file
+    #[arg(long, value_name = "ORIGINS", value_delimiter = ',')]
+    cors: Option<Vec<String>>,
 }
 
 /// Runs one process until it receives SIGTERM or SIGINT, or its disk fails.
 pub(crate) fn serve(args: &ServeArgs, role: Role) -> Result<u8, CommandError> {
     init_logging();
-    let config = Config::read(&args.config).map_err(|cause| to_failure(&cause))?;
+    let mut config = Config::read(&args.config).map_err(|cause| to_failure(&cause))?;
+    if let Some(list) = &args.cors {
+        config.service.cors = origins(list);
+    }
     let folder = args.config.parent().unwrap_or(Path::new("."));
     let settings = config.settings(folder).map_err(|cause| to_failure(&cause))?;
     let configured = Role::of(&config, folder);
     if configured != role {
         let what = ["a member", "a gateway", "a traitor"][configured as usize];
         let (file, command) = (args.config.display(), configured.command());
-        let text = format!("{file} is the file of {what}: {} {command} --config {file}", name());
+        let start = format!("{} {command} --config {}", name(), argument(&args.config));
+        let text = format!("{file} is the file of {what}: {start}");
         return Err(CommandError::usage(text));
     }
     exit_on_state_thread_panic();

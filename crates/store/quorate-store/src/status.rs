@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use crate::byzantine_group::{evidence, public_keys};
 use crate::endpoint::{LoginArgs, MemberEndpoint, MemberList, TlsArgs};
 use crate::new_group::config_path;
+use crate::text::{argument, print};
 use crate::{network_runtime, to_failure};
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
@@ -114,7 +115,7 @@ pub(crate) fn status(args: &StatusArgs) -> Result<u8, CommandError> {
         OutputFormat::Text => table(&lines) + &alarms.concat() + &warnings(&lines),
         OutputFormat::Json => format!("{:#}\n", json(&lines, &alarms)),
     };
-    quorate_terminal::output::print(&text)?;
+    print(&text)?;
     Ok(if all && alarms.is_empty() { exit::AS_EXPECTED } else { exit::NOT_AS_EXPECTED })
 }
 
@@ -170,7 +171,7 @@ fn judge_members(
     }
     let public = configs.iter().find_map(|it| it.keys.as_ref()).map(|keys| folder.join(keys));
     let alarm = |(evidence, file): &(quorate_server::replication::Evidence, PathBuf)| {
-        let (file, keys) = (file.display(), public.as_deref().unwrap_or(folder).display());
+        let (file, keys) = (argument(file), argument(public.as_deref().unwrap_or(folder)));
         format!("ALARM: {evidence}. To check that:\n  {} evidence {file} --keys {keys}\n", name())
     };
     let too_many = "ALARM: more members have lied than the cluster tolerates. Its processes may \

@@ -5,20 +5,24 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use quorate_server::{Config, MEMBER_SLOTS_MAX, PEERS_FILE, ServiceConfig, running_pid};
-use quorate_wal::durable_files::create_dir_all;
+use quorate_wal::private_files::{create_dir_all, temporary_dir};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::sleep;
 
 use crate::byzantine_group::{Role, public_keys, twin_path};
 use crate::endpoint::{LoginArgs, MemberEndpoint, MemberList, TlsCredentialFiles};
+use crate::group_privacy::make_group_private;
 use crate::new_group::{self, config_path, group_size, own_addresses, process_number};
 use crate::status::{EndpointStatus, query_all};
+use crate::text::{argument, print};
 use crate::up_args::UpArgs;
 use crate::{network_runtime, to_failure};
+use quorate_cluster::escapes::escaped;
 use quorate_cluster::processes::{LocalNodeProcess, system_error};
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
 use quorate_terminal::output_queue::STDOUT;
+use quorate_terminal::text::quoted;
 
 /// The time within which a group without data must elect a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -38,7 +42,7 @@ pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
     args.traitors()?;
     let temporary = match &args.keep {
         Some(_) => None,
-        None => Some(tempfile::Builder::new().prefix("quorate-").tempdir().map_err(system_error)?),
+        None => Some(temporary_dir(&std::env::temp_dir(), "quorate-").map_err(system_error)?),
     };
     let folder = match (&args.keep, &temporary) {
         (Some(folder), _) => folder.clone(),
@@ -48,6 +52,9 @@ pub(crate) fn up(args: &UpArgs) -> Result<u8, CommandError> {
     args.service(0, ServiceConfig::default()).options().map_err(|error| to_failure(&error))?;
     let mut configs = configs(args, nodes, &folder)?;
     refuse_running(&configs, &folder)?;
+    if let Err(error) = make_group_private(&folder) {
+        print(&format!("WARNING: {error}\n"))?;
+    }
     let clients = args.clients()?;
     for (config, at) in &mut configs {
         let (number, old) = (process_number(config), config.clone());
@@ -125,10 +132,11 @@ fn refuse_running(configs: &[(Config, PathBuf)], folder: &Path) -> Result<(), Co
     let each: Vec<String> =
         names.iter().zip(&by).map(|(name, by)| format!("{name} is process {by}")).collect();
     Err(CommandError::file(format!(
-        "the cluster in {shown} is already running: {}. To inspect it: {} status {shown}. To end \
+        "the cluster in {shown} is already running: {}. To inspect it: {} status {}. To end \
          it: kill {}",
         each.join(", "),
         name(),
+        argument(folder),
         by.join(" ")
     )))
 }
@@ -170,8 +178,8 @@ fn load_existing(args: &UpArgs, folder: &Path) -> Result<Vec<(Config, PathBuf)>,
             folder.display(),
             first.0.protocol,
             name(),
-            first.0.protocol,
-            folder.display()
+            quoted(&first.0.protocol),
+            argument(folder)
         )));
     }
     let (who, number) = if keys.is_some() { ("the gateway", n) } else { ("p0", 0) };
@@ -236,7 +244,7 @@ fn environment(endpoint: &MemberEndpoint) -> String {
     let Some(TlsCredentialFiles::Member(files)) = &endpoint.files else { return String::new() };
     let Some(authority) = &files.authority else { return String::new() };
     let all = [("CACERT", authority), ("CERT", &files.certificate), ("KEY", &files.key)];
-    all.map(|(name, file)| format!(" \\\n    ETCDCTL_{name}={}", file.display())).concat()
+    all.map(|(name, file)| format!(" \\\n    ETCDCTL_{name}={}", argument(file))).concat()
 }
 
 /// The child processes of a running group.
@@ -267,7 +275,8 @@ impl SupervisedCluster {
             _ = term.recv() => return Ok(exit::AS_EXPECTED),
         };
         let environment = endpoints.first().map(environment).unwrap_or_default();
-        STDOUT.push(self.usage_message(args, (&lines, &environment), folder, began.elapsed()));
+        let usage = self.usage_message(args, (&lines, &environment), folder, began.elapsed());
+        STDOUT.push(escaped(&usage));
         if args.once {
             return Ok(exit::AS_EXPECTED);
         }
@@ -280,7 +289,7 @@ impl SupervisedCluster {
             for (running, (role, _)) in self.processes.iter_mut().zip(&self.roles) {
                 let pid = running.pid();
                 if let Some(status) = running.poll_exit() {
-                    let again = running.config.display();
+                    let again = escaped(&argument(&running.config));
                     STDOUT.push(format!(
                         "{} (process {pid}) has ended: {status}. To start it again:\n  {} {} \
                          --config {again}\n",
@@ -426,13 +435,13 @@ impl SupervisedCluster {
             text +=
                 if traitors > f { ", and more do: expect it to stop or fork.\n" } else { ".\n" };
         }
-        let all = endpoints.join(",") + environment;
+        let all = quoted(&endpoints.join(",")) + environment;
         text += &format!(
             "\nTo use it, in another terminal:\n\n  export ETCDCTL_API=3 \
              ETCDCTL_ENDPOINTS={all}\n  etcdctl put greeting hello\n  {kill}\
              etcdctl get greeting\n  {} status {}\n\nCtrl-C ends all of it",
             name(),
-            folder.display()
+            argument(folder)
         );
         text += match args.keep {
             Some(_) => "; what it has stored is kept.\n",

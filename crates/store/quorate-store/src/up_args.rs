@@ -74,6 +74,12 @@ pub(crate) struct UpArgs {
     /// Compact automatically, and keep the history of this time, as in 1h
     #[arg(long, value_name = "TIME", help_heading = STORE)]
     compaction_retention: Option<String>,
+    /// Let the web pages of these origins use the store: a list, or * for all
+    ///
+    /// An origin is a scheme, a host and perhaps a port. By default no page may use the store.
+    /// An empty list takes back what an earlier start has allowed.
+    #[arg(long, value_name = "ORIGINS", value_delimiter = ',', help_heading = STORE)]
+    cors: Option<Vec<String>>,
     /// Server certificate for clients, in PEM; enables TLS
     #[arg(long, value_name = "FILE", requires = "key_file", help_heading = STORE)]
     pub(super) cert_file: Option<PathBuf>,
@@ -99,6 +105,15 @@ pub(crate) struct UpArgs {
     pub(super) delay: String,
     #[command(flatten)]
     pub(super) output: OutputArgs,
+}
+
+/// Returns the origins in the list of `--cors`. An empty argument is an empty list.
+pub(super) fn origins(list: &[String]) -> Vec<String> {
+    list.iter()
+        .map(|origin| origin.trim())
+        .filter(|origin| !origin.is_empty())
+        .map(String::from)
+        .collect()
 }
 
 impl UpArgs {
@@ -161,6 +176,7 @@ impl UpArgs {
             watch_progress_interval: progress.clone().or(old.watch_progress_interval),
             compaction_retention: retention.clone().or(old.compaction_retention),
             compaction_revisions: old.compaction_revisions.filter(|_| retention.is_none()),
+            cors: self.cors.as_deref().map_or(old.cors, origins),
             ..old
         }
     }

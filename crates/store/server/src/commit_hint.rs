@@ -10,6 +10,7 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 
 use quorate_problems::LogPosition;
+use quorate_wal::private_files;
 
 /// The name of the file, in the folder of the log.
 pub(crate) const COMMIT_HINT_FILE: &str = "commit";
@@ -24,8 +25,7 @@ pub(crate) struct CommitHint {
 impl CommitHint {
     /// Opens or creates the file. Any content that is not valid counts as no hint.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
-        let file =
-            File::options().read(true).write(true).create(true).truncate(false).open(path)?;
+        let file = private_files::writing().read(true).open(path)?;
         let mut words = [[0; 8]; 4];
         let is_whole = file.read_exact_at(words.as_flattened_mut(), 0).is_ok();
         let [index, term, index_copy, term_copy] = words.map(u64::from_le_bytes);

@@ -5,9 +5,10 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
 use bytesize::ByteSize;
+use quorate_etcd_api::{ClientProtection, Options};
+use quorate_files::{excerpt, write_private};
 use quorate_kernel::Group;
 use quorate_transport::certs::client_api::ServerTlsFiles;
-use quorate_wal::durable_files::write_file;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::certs::security;
@@ -15,6 +16,7 @@ use crate::keys;
 use crate::replication::{ElectionTiming, SigningKeys};
 use crate::service_config::ServiceConfig;
 use crate::settings::{ServerError, Settings, parse_duration};
+use crate::toml_file::read_toml;
 
 /// The contents of a member's configuration file.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -128,6 +130,9 @@ pub const MEMBER_SLOTS_MAX: u16 = 64;
 /// The largest request in a group with traitors, in bytes. It must fit into one batch.
 const SIGNED_REQUEST_MAX: usize = 3 << 20;
 
+/// The longest text in a configuration, in bytes. Linux takes no longer path.
+const VALUE_BYTES_MAX: usize = 4_096;
+
 fn heartbeat() -> String {
     "100ms".into()
 }
@@ -150,10 +155,10 @@ impl Config {
     /// # Errors
     /// If the file is unreadable or invalid; a parse error gives the line and what was expected.
     pub fn read(path: &Path) -> Result<Self, ServerError> {
-        let shown = path.display();
-        let text = std::fs::read_to_string(path)
-            .map_err(|error| ServerError::Settings(format!("{shown} cannot be read: {error}")))?;
-        toml::from_str(&text).map_err(|error| ServerError::Settings(format!("{shown}: {error}")))
+        let config: Self = read_toml(path)?;
+        let too_long = |why| ServerError::Settings(format!("{}: {why}", path.display()));
+        config.check_lengths().map_err(too_long)?;
+        Ok(config)
     }
 
     /// Returns the configuration as TOML.
@@ -161,12 +166,12 @@ impl Config {
         toml::to_string(self).unwrap_or_default()
     }
 
-    /// Writes the configuration file atomically and durably.
+    /// Writes the configuration file atomically and durably. Only its owner can read it.
     ///
     /// # Errors
     /// Any I/O error.
     pub fn write(&self, path: &Path) -> Result<(), ServerError> {
-        write_file(path, self.text().as_bytes()).map_err(ServerError::System)
+        write_private(path, self.text().as_bytes()).map_err(ServerError::System)
     }
 
     /// Rewrites the relative paths of certificates, so that a configuration from the folder `from`
@@ -188,6 +193,36 @@ impl Config {
             let shared = to.components().zip(&target).take_while(|(own, its)| own == *its).count();
             let back = to.components().skip(shared).map(|_| Component::ParentDir);
             *path = back.chain(target[shared..].iter().copied()).collect();
+        }
+        Ok(())
+    }
+
+    /// Returns how the process protects the connections of its clients.
+    pub fn protection(&self) -> ClientProtection {
+        match &self.clients {
+            None => ClientProtection::None,
+            Some(ClientTls { authority: None, .. }) => ClientProtection::Tls,
+            Some(_) => ClientProtection::Certificates,
+        }
+    }
+
+    /// Checks that no name, address or path is so long that a message could not repeat it.
+    fn check_lengths(&self) -> Result<(), String> {
+        let mut pending = Vec::from_iter(toml::Value::try_from(self));
+        while let Some(value) = pending.pop() {
+            match value {
+                toml::Value::String(text) if text.len() > VALUE_BYTES_MAX => {
+                    let start = excerpt(&text);
+                    return Err(format!(
+                        "{start:?} is too long: the limit is {VALUE_BYTES_MAX} bytes"
+                    ));
+                }
+                toml::Value::Array(items) => pending.extend(items),
+                toml::Value::Table(table) => {
+                    pending.extend(table.into_iter().flat_map(|(key, value)| [key.into(), value]));
+                }
+                _ => {}
+            }
         }
         Ok(())
     }
@@ -257,7 +292,7 @@ impl Config {
         let Some(me) = me.filter(|me| *me < n) else {
             return invalid(format!(
                 "process is {:?}, and the cluster has {n} members: name one of p0 to p{}",
-                self.process,
+                excerpt(&self.process),
                 n.saturating_sub(1)
             ));
         };
@@ -265,7 +300,7 @@ impl Config {
             return invalid(format!(
                 "cluster is {:?}: it is a number of up to 16 hexadecimal digits, the same in all \
                  files of a cluster",
-                self.cluster
+                excerpt(&self.cluster)
             ));
         };
         if !(1..=n).contains(&initial) || !(n..=MEMBER_SLOTS_MAX.max(n)).contains(&slots) {
@@ -303,7 +338,7 @@ impl Config {
             keys: self.signing_keys(folder, cluster, me)?,
             traitor: traitor.map_err(ServerError::Settings)?,
             client_files: self.clients.as_ref().map(|clients| clients.files(folder)),
-            options: self.service.options()?,
+            options: Options { protection: self.protection(), ..self.service.options()? },
             listen_metrics: self.service.listen_metrics.clone(),
         })
     }

@@ -4,19 +4,19 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use quorate_etcd_api::ClientProtection;
 use quorate_kernel::Process;
 use quorate_mvcc::Store;
 use quorate_runtime::{LogOwner, RecoveryError, Storage};
 use quorate_wal::{Disk, LockedDirectory, Wal};
 use tempfile::{NamedTempFile, TempPath};
 
+use crate::data_layout::{CLIENT_TLS_FILE, LOG_DIR, high_water_file};
+use crate::data_privacy::{make_data_private, remove_unfinished_files};
 use crate::kv::snapshot::{CHUNK_BYTES, StoreSnapshot};
 use crate::replication::{LogProtocol, StoreProtocolVisitor, visit_store};
 use crate::settings::{ServerError, Settings};
 use crate::value_file::{VALUES_FILE, copy, store_on};
-
-/// The directory of the log and the values, within the data directory.
-pub(crate) const LOG_DIR: &str = "log";
 
 /// The store of a new group. Its values are in a temporary file, of which each process gets a copy.
 #[derive(Debug)]
@@ -62,13 +62,6 @@ pub(crate) fn log_dir(settings: &Settings) -> PathBuf {
     settings.data.join(LOG_DIR)
 }
 
-/// Returns the file that records the log's batch count. It lies next to the data directory, so that
-/// it survives if that is emptied, replaced or not mounted.
-pub(crate) fn high_water_file(data: &Path) -> Option<PathBuf> {
-    let name = data.file_name()?.to_string_lossy();
-    Some(data.with_file_name(format!("{name}.batches")))
-}
-
 /// Returns the expected owner of the log, with a random id in case the log is new.
 pub(crate) fn owner(settings: &Settings) -> Result<LogOwner, ServerError> {
     let log = getrandom::u64().map_err(|error| ServerError::System(io::Error::other(error)))?;
@@ -76,10 +69,17 @@ pub(crate) fn owner(settings: &Settings) -> Result<LogOwner, ServerError> {
     Ok(LogOwner { cluster: settings.cluster, process: Process(settings.me), log: log.max(1) })
 }
 
-/// Opens and locks the log's directory.
+/// Opens and locks the log's directory, and closes the data to other users.
 pub(crate) fn open(settings: &Settings) -> Result<LockedDirectory, ServerError> {
     let opened = LockedDirectory::open(&log_dir(settings))
         .map_err(|error| recovery_failure(settings, error))?;
+    remove_unfinished_files(&settings.data);
+
+    // On a volume that another user owns, the process cannot change the mode. It must still start.
+    if let Err(error) = make_data_private(&settings.data) {
+        tracing::warn!("{error}; other users of this machine may be able to read the store");
+    }
+
     if let Some(keys) = &settings.keys {
         crate::keys::bind_to_log(&settings.data, &keys.public, !has_log(settings))?;
     }
@@ -87,6 +87,26 @@ pub(crate) fn open(settings: &Settings) -> Result<LockedDirectory, ServerError> 
         Some(high_water_file) => opened.with_high_water_file(&high_water_file),
         None => opened,
     })
+}
+
+/// Returns how the process with this data folder has last protected its clients.
+pub(crate) fn recorded_protection(data: &Path) -> ClientProtection {
+    match fs::read(data.join(CLIENT_TLS_FILE)) {
+        Ok(name) => ClientProtection::from_name(&name),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => ClientProtection::None,
+        // A record that cannot be read must not let a restore drop anything.
+        Err(_) => ClientProtection::Certificates,
+    }
+}
+
+/// Records how the process protects its clients, so that a restore of its folder can keep that.
+pub(crate) fn record_protection(settings: &Settings) -> io::Result<()> {
+    let (file, protection) = (settings.data.join(CLIENT_TLS_FILE), settings.options.protection);
+    match protection {
+        _ if protection == recorded_protection(&settings.data) => Ok(()),
+        ClientProtection::None => fs::remove_file(file),
+        _ => quorate_files::write_private(&file, protection.name().as_bytes()),
+    }
 }
 
 fn recovery_failure(settings: &Settings, error: quorate_wal::Error) -> ServerError {

@@ -1,24 +1,22 @@
 //! The files of the keys with which the processes of a group sign: `public.toml`, `p0.secret`, ...
 
-use std::fs::{self, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::io;
 use std::path::Path;
 
+use quorate_files::{read_text, write_private};
 use quorate_kernel::Process;
-use quorate_wal::durable_files::{create_dir_all, write_file};
+use quorate_wal::private_files::create_dir_all;
 
+use crate::data_layout::PUBLIC_KEYS_FILE;
 use crate::replication::{PublicKeys, SigningKeys};
 use crate::settings::ServerError;
-
-/// The name of the file with the public keys.
-pub const PUBLIC_KEYS_FILE: &str = "public.toml";
+use crate::toml_file::{TEXT_BYTES_MAX, read_toml};
 
 fn invalid(file: &Path, why: impl std::fmt::Display) -> ServerError {
     ServerError::Settings(format!("{}: {why}", file.display()))
 }
 
-/// Generates keys for a group and writes them to `folder`. Only the owner can read the secret ones.
+/// Generates keys for a group and writes them to `folder`. Only the owner can read them.
 ///
 /// # Errors
 /// If the group has no member or gateway, or more than 64 processes; if the folder has keys
@@ -41,18 +39,12 @@ pub fn make_keys(
         .map_err(|error| ServerError::System(io::Error::other(error)))?;
     let public = PublicKeys::of(cluster, &secrets, members.into());
     public.check().map_err(ServerError::Settings)?;
-    let write = || {
-        create_dir_all(folder)?;
-        for (number, secret) in secrets.iter().enumerate() {
-            let mut options = OpenOptions::new();
-            options.write(true).create(true).truncate(true).mode(0o600);
-            let mut file = options.open(folder.join(format!("p{number}.secret")))?;
-            writeln!(file, "{}", hex::encode(secret))?;
-            file.sync_all()?;
-        }
-        Ok(())
-    };
-    write().map_err(ServerError::System)?;
+
+    create_dir_all(folder).map_err(ServerError::System)?;
+    for (number, secret) in secrets.iter().enumerate() {
+        let (file, line) = (folder.join(format!("p{number}.secret")), hex::encode(secret) + "\n");
+        write_private(&file, line.as_bytes()).map_err(ServerError::System)?;
+    }
     write_public_keys(folder, &public)
 }
 
@@ -62,7 +54,7 @@ pub fn make_keys(
 /// On an I/O error.
 pub fn write_public_keys(folder: &Path, keys: &PublicKeys) -> Result<(), ServerError> {
     let text = toml::to_string(keys).unwrap_or_default();
-    write_file(&folder.join(PUBLIC_KEYS_FILE), text.as_bytes()).map_err(ServerError::System)
+    write_private(&folder.join(PUBLIC_KEYS_FILE), text.as_bytes()).map_err(ServerError::System)
 }
 
 /// Reads a file of public keys, or the one in a folder of keys.
@@ -71,8 +63,7 @@ pub fn write_public_keys(folder: &Path, keys: &PublicKeys) -> Result<(), ServerE
 /// If it is unreadable or invalid.
 pub fn read_public_keys(at: &Path) -> Result<PublicKeys, ServerError> {
     let file = if at.is_dir() { at.join(PUBLIC_KEYS_FILE) } else { at.into() };
-    let text = fs::read_to_string(&file).map_err(|error| invalid(&file, error))?;
-    let keys: PublicKeys = toml::from_str(&text).map_err(|error| invalid(&file, error))?;
+    let keys: PublicKeys = read_toml(&file)?;
     keys.check().map_err(|why| invalid(&file, why))?;
     Ok(keys)
 }
@@ -106,7 +97,7 @@ pub(crate) fn load(
         return Err(invalid(folder, why));
     }
     let file = folder.join(format!("p{me}.secret"));
-    let text = fs::read_to_string(&file).map_err(|error| invalid(&file, error))?;
+    let text = read_text(&file, TEXT_BYTES_MAX)?;
     let secret = hex::FromHex::from_hex(text.trim());
     let secret = secret.map_err(|_| invalid(&file, "a secret key is 64 hexadecimal digits"))?;
     SigningKeys::new(Process(me), &secret, public).map_err(|why| invalid(&file, why))

@@ -7,14 +7,15 @@ use std::fs;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use quorate_files::write_private;
 use quorate_kernel::engine::decode;
 use quorate_kernel::{Process, encoded};
 use quorate_mvcc::{Member, Members};
 use quorate_runtime::{Envelope, NodeEvent};
 use quorate_transport::PeerLinks;
-use quorate_wal::durable_files::write_file;
 use tokio::time::sleep;
 
+use crate::data_layout::PEERS_FILE;
 use crate::kv::ADDRESSES;
 use crate::kv::membership::bit;
 use crate::node_handle::NodeHandle;
@@ -23,9 +24,6 @@ use crate::settings::Settings;
 /// Interval between checks of the replicated member list for new peer addresses or this member's
 /// removal.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// The file in the data directory that caches peer addresses, as one slot and address per line. It
-/// lets a restarted member find peers added after its configuration was written.
-pub const PEERS_FILE: &str = "peers";
 
 /// Returns the `host:port` of a member's first peer URL.
 fn address(member: &Member) -> Option<&str> {
@@ -95,7 +93,7 @@ pub(crate) async fn follow_member_list(
         }
         if now != last {
             read(&now).for_each(|(number, address)| links.set_address(number, address));
-            if let Err(error) = write_file(&handle.folder.join(PEERS_FILE), now.as_bytes()) {
+            if let Err(error) = write_private(&handle.folder.join(PEERS_FILE), now.as_bytes()) {
                 tracing::warn!(%error, "the addresses of the members cannot be written");
             }
             last = now;

@@ -306,7 +306,7 @@ impl Replica for NodeHandle {
     }
 
     fn options(&self) -> Options {
-        self.options
+        self.options.clone()
     }
 
     fn metrics(&self) -> String {

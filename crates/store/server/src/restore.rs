@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+use quorate_etcd_api::ClientProtection;
 use quorate_kernel::{Group, Process};
 use quorate_mvcc::Store;
 use quorate_protocols::log::raft::Raft;
@@ -14,8 +15,9 @@ use quorate_runtime::{Recovery, RecoveryError, Storage};
 use quorate_wal::LockedDirectory;
 
 use crate::config::MEMBER_SLOTS_MAX;
-use crate::data_dir::{InitialStore, LOG_DIR, high_water_file, is_log_dir};
-use crate::keys::{PUBLIC_KEYS_FILE, read_public_keys};
+use crate::data_dir::{InitialStore, is_log_dir, recorded_protection};
+use crate::data_layout::{LOG_DIR, PUBLIC_KEYS_FILE, high_water_file};
+use crate::keys::read_public_keys;
 use crate::kv::{KvSetup, KvStateMachine};
 use crate::replication::{ElectionTiming, LogCommand, LogProtocol, PublicKeys, SigningKeys};
 use crate::settings::ServerError;
@@ -29,6 +31,8 @@ pub struct DataFolder {
     /// The number of batches that the log is known to have had.
     high_water_mark: Option<u64>,
     keys: Option<Arc<SigningKeys>>,
+    /// How the process has last protected its clients.
+    pub protection: ClientProtection,
 }
 
 /// What is known of a store that was read from a [`DataFolder`].
@@ -62,6 +66,7 @@ impl DataFolder {
         Ok(Some(Self {
             log,
             high_water_mark,
+            protection: recorded_protection(path),
             keys: public.map(|it| SigningKeys::without_secret(it).into()),
         }))
     }

@@ -173,7 +173,7 @@ pub fn serve_store<L: LogProtocol>(
     clients: TcpListener,
 ) -> Result<RunningMember, ServerError> {
     let config = data_dir::config::<L>(settings)?;
-    let options = within_file_limit(settings.options, settings.group.n)?;
+    let options = within_file_limit(settings.options.clone(), settings.group.n)?;
     let probes =
         settings.listen_metrics.as_deref().map(|at| monitoring(listen(at)?.0)).transpose()?;
     if !data_dir::has_log(settings) {
@@ -184,6 +184,10 @@ pub fn serve_store<L: LogProtocol>(
     let setup = ProcessSetup { me: Process(settings.me), group: settings.group, config };
     let (ends, stopped) = oneshot::channel();
     let (consensus, logs) = spawn_consensus::<L>(settings, setup, shared.clone(), (inbox, ends))?;
+    // A full disk must not keep a member from serving reads.
+    if let Err(error) = data_dir::record_protection(settings) {
+        tracing::warn!(%error, "the data folder cannot record whether clients use TLS");
+    }
     let (arrivals, arrived) = mpsc::channel(ARRIVAL_CAPACITY);
     let (n, logs) = (settings.group.n, handshake_hooks(logs));
     let mut hooks = PeerAdmission::new(logs, shared.clone(), n);
@@ -420,7 +424,7 @@ fn handle(
                 .options
                 .retention
                 .filter(|_| settings.keys.is_none() || settings.is_gateway()),
-            ..settings.options
+            ..settings.options.clone()
         },
         metrics: Arc::new(MemberMetrics {
             shared: shared.clone(),

@@ -4,7 +4,8 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use quorate_etcd_api::{Listener, Options, Retention};
+use quorate_etcd_api::{AllowedOrigins, Listener, Options, Retention};
+use quorate_files::excerpt;
 use serde::{Deserialize, Serialize};
 
 use crate::settings::{ServerError, parse_duration};
@@ -37,6 +38,10 @@ pub struct ServiceConfig {
     /// The largest number of client connections: 65,536 by default. The limit of open files, less
     /// a reserve, bounds it too.
     pub max_connections: Option<u64>,
+    /// The origins of the web pages that may use the store, as in `https://example.org`, or `*` for
+    /// all. By default no page may.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub cors: Vec<String>,
 }
 
 impl ServiceConfig {
@@ -60,8 +65,15 @@ impl ServiceConfig {
         let bytes = within("max_request_size, in bytes,", bytes, 1 << 10..=16 << 20)?;
         let operations = within("max_txn_ops", self.max_txn_ops, 1..=1 << 14)?;
         let connections = within("max_connections", self.max_connections, 1..=u32::MAX)?;
+        let origins = AllowedOrigins::new(&self.cors).map_err(|entry| {
+            ServerError::Settings(format!(
+                "cors has {:?}: name an origin without a path, as in https://example.org:8443, or *",
+                excerpt(entry)
+            ))
+        })?;
         let default = Options::default();
         Ok(Options {
+            origins,
             max_request_bytes: bytes.unwrap_or(default.max_request_bytes),
             max_txn_ops: operations.unwrap_or(default.max_txn_ops),
             max_connections: connections.unwrap_or(default.max_connections),
@@ -168,6 +180,10 @@ mod tests {
             "max_request_size = '1GiB'",
             "max_txn_ops = 0",
             "max_connections = 0",
+            "cors = ['example.org']",
+            "cors = ['https://example.org/page']",
+            "cors = ['https://*.example.org']",
+            "cors = ['null']",
             "unknown = 1",
         ] {
             let (key, why) = (text.split(' ').next(), options(text).expect_err(text));

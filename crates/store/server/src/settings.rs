@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quorate_etcd_api::Options;
+use quorate_files::{ReadError, excerpt};
 use quorate_kernel::Group;
 use quorate_runtime::RecoveryError;
 use quorate_transport::PeerSecurity;
@@ -123,6 +124,12 @@ impl fmt::Display for ServerError {
 
 impl std::error::Error for ServerError {}
 
+impl From<ReadError> for ServerError {
+    fn from(error: ReadError) -> Self {
+        Self::Settings(error.to_string())
+    }
+}
+
 /// Returns the etcd member id of slot `at`, which is never 0.
 pub fn member_id(cluster: u64, at: u16) -> u64 {
     let mixed = (cluster ^ (u64::from(at) + 1)).wrapping_mul(0x9e37_79b9_7f4a_7c15);
@@ -142,6 +149,6 @@ pub(crate) fn parse_duration(key: &str, text: &str) -> Result<Duration, ServerEr
         _ => None,
     });
     time.ok_or_else(|| {
-        ServerError::Settings(format!("{key} is {text:?}: it is a time as in 100ms, 2s"))
+        ServerError::Settings(format!("{key} is {:?}: it is a time as in 100ms, 2s", excerpt(text)))
     })
 }

@@ -1,6 +1,6 @@
 //! The file of values on a real disk (decision 0039).
 
-use std::fs::{File, OpenOptions};
+use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use quorate_mvcc::{RECENT_BYTES, Store, ValueFile};
+use quorate_wal::private_files;
 
 /// The name of the file in the log's directory.
 pub(crate) const VALUES_FILE: &str = "values";
@@ -29,7 +30,7 @@ struct DiskFile {
 
 /// Returns an empty store whose values go to the file at `path`, which is created if it is missing.
 pub(crate) fn store_on(path: &Path) -> io::Result<Store> {
-    let file = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)?;
+    let file = private_files::writing().read(true).open(path)?;
     let (unsynced, failure) = Default::default();
     let file = DiskFile { path: path.into(), file: file.into(), unsynced, failure };
     Ok(Store::with_file(Arc::new(file), RECENT_BYTES))
@@ -79,8 +80,8 @@ impl ValueFile for DiskFile {
     }
 }
 
-/// Copies the contents of a file, without its permissions, and returns the copy.
+/// Copies the contents of a file into a private one, and returns the copy.
 pub(crate) fn copy(from: &Path, to: &Path) -> io::Result<File> {
-    let (mut from, mut to) = (File::open(from)?, File::create(to)?);
+    let (mut from, mut to) = (File::open(from)?, private_files::writing().truncate(true).open(to)?);
     io::copy(&mut from, &mut to).map(|_| to)
 }

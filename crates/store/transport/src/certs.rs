@@ -13,6 +13,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use quorate_files::{ReadError, excerpt, read_text};
 use rustls::client::danger::ServerCertVerifier;
 use rustls::client::{Resumption, WebPkiServerVerifier};
 use rustls::pki_types::pem::{self, PemObject};
@@ -26,6 +27,9 @@ use crate::protocol::error::Error;
 const AUTHORITY_STEM: &str = "ca";
 const AUTHORITY: &str = "ca.pem";
 const AUTHORITY_KEY: &str = "ca.key";
+
+/// The largest PEM file, in bytes. A bundle of all public authorities has a twentieth of that.
+const PEM_BYTES_MAX: u64 = 4 << 20;
 
 /// The mutual TLS configuration of a process: its certificate and the CA that it trusts.
 #[derive(Clone, Debug)]
@@ -50,8 +54,7 @@ fn key_file(process: u16) -> String {
 }
 
 /// Generates a CA and certificates for `n` processes, valid for ten years, and writes them to
-/// `folder` as `ca.pem`, `ca.key`, `p0.pem`, `p0.key` and so on. Only the file owner can read the
-/// keys.
+/// `folder` as `ca.pem`, `ca.key`, `p0.pem`, `p0.key` and so on. Only their owner can read them.
 ///
 /// # Errors
 /// If one of the files exists, in which case nothing is written; or on an I/O error.
@@ -62,17 +65,25 @@ pub fn make(folder: &Path, cluster: u64, n: u16) -> Result<(), Error> {
         let what = "it is there already, and is not replaced: take another folder".into();
         return Err(Error::Certificate { file: folder.join(there), what });
     }
-    let failed =
-        |doing| move |source| Error::File { operation: doing, file: folder.into(), source };
-    let whole = std::path::absolute(folder).map_err(failed("find"))?;
-    // Sync the directory, its newly created ancestors, and the first ancestor that existed.
-    let missing = whole.ancestors().take_while(|at| !at.exists()).count();
-    let unsynced: Vec<&Path> = whole.ancestors().take(missing + 1).collect();
-    DirBuilder::new().recursive(true).create(folder).map_err(failed("make the folder"))?;
+    create_folder(folder)?;
     let authority = Authority::create(folder, AUTHORITY_STEM, &authority_name(cluster))?;
-    (0..n).try_for_each(|process| issue_to_process(&authority, cluster, process, false))?;
+    (0..n).try_for_each(|process| issue_to_process(&authority, cluster, process, false))
+}
+
+/// Durably creates a folder that only its owner can use. One that exists keeps its mode.
+fn create_folder(folder: &Path) -> Result<(), Error> {
+    let failed = |operation| move |source| Error::File { operation, file: folder.into(), source };
+    let whole = std::path::absolute(folder).map_err(failed("find"))?;
+    let missing = whole.ancestors().take_while(|at| !at.exists()).count();
+
+    let mut builder = DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
+    builder.recursive(true).create(folder).map_err(failed("make the folder"))?;
+
+    // The name of a new folder is durable once its parent is synced.
     let sync = |at: &Path| File::open(at).and_then(|at| at.sync_all());
-    unsynced.into_iter().try_for_each(sync).map_err(failed("sync the folder"))
+    whole.ancestors().skip(1).take(missing).try_for_each(sync).map_err(failed("sync the folder"))
 }
 
 /// Signs certificates for `processes` with the CA that [`make`] has written to `folder`. With
@@ -115,8 +126,8 @@ pub fn load(folder: &Path, cluster: u64, me: u16) -> Result<TlsIdentity, Error> 
     }
     let own = certificates(&own_file)?;
     let key_file = folder.join(key_file(me));
-    let key =
-        PrivateKeyDer::from_pem_file(&key_file).map_err(|error| read_error(&key_file, error))?;
+    let key = PrivateKeyDer::from_pem_slice(pem_text(&key_file)?.as_bytes());
+    let key = key.map_err(|error| invalid_file(&key_file, &not_pem(&error)))?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let roots = Arc::new(roots);
     let verifier = WebPkiServerVerifier::builder_with_provider(roots.clone(), provider.clone())
@@ -154,24 +165,30 @@ pub(crate) fn server_name(
     ServerName::try_from(name(cluster, process))
 }
 
-/// Reads all certificates of a PEM file. Fails if there is none.
-fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
-    let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect);
-    let all: Vec<CertificateDer<'static>> = read.map_err(|error| read_error(file, error))?;
-    if all.is_empty() { Err(read_error(file, pem::Error::NoItemsFound)) } else { Ok(all) }
+/// Reads the text of a PEM file.
+fn pem_text(file: &Path) -> Result<String, Error> {
+    read_text(file, PEM_BYTES_MAX).map_err(|error| match error {
+        ReadError::Io(file, source) if source.kind() == io::ErrorKind::NotFound => {
+            let operation = "find the certificates, which have to be made first, in";
+            Error::File { operation, file, source }
+        }
+        ReadError::Io(file, source) => Error::File { operation: "read", file, source },
+        error => Error::Text(error),
+    })
 }
 
-fn read_error(file: &Path, error: pem::Error) -> Error {
-    match error {
-        pem::Error::Io(source) => {
-            let doing = match source.kind() {
-                io::ErrorKind::NotFound => "find the certificates, which have to be made first, in",
-                _ => "read",
-            };
-            Error::File { operation: doing, file: file.into(), source }
-        }
-        error => invalid_file(file, &format!("it is no PEM file of what it should be ({error:?})")),
+/// Reads all certificates of a PEM file. Fails if there is none.
+fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, Error> {
+    let read = CertificateDer::pem_slice_iter(pem_text(file)?.as_bytes()).collect::<Result<_, _>>();
+    let all: Vec<_> = read.map_err(|error| invalid_file(file, &not_pem(&error)))?;
+    if all.is_empty() {
+        return Err(invalid_file(file, &not_pem(&pem::Error::NoItemsFound)));
     }
+    Ok(all)
+}
+
+fn not_pem(error: &pem::Error) -> String {
+    format!("it is no PEM file of what it should be ({})", excerpt(&format!("{error:?}")))
 }
 
 fn invalid_file(file: &Path, why: &dyn std::fmt::Display) -> Error {

@@ -41,10 +41,10 @@
 mod batch;
 mod checked_disk;
 mod disk;
-pub mod durable_files;
 mod error;
 mod locked_directory;
 pub mod memory;
+pub mod private_files;
 mod recover;
 mod sector;
 mod segment;

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::thread::JoinHandle;
 
 use crate::disk::Disk;
-use crate::durable_files;
 use crate::error::Error;
+use crate::private_files;
 
 /// The lock file, which holds the id of the process that uses the directory.
 const LOCK: &str = "lock";
@@ -36,17 +36,15 @@ pub struct LockedDirectory {
 }
 
 impl LockedDirectory {
-    /// Opens and locks a directory, creating it if necessary.
+    /// Opens and locks a directory, creating it if necessary. What it creates is private.
     ///
     /// # Errors
     /// If another process holds the lock, or on an I/O error.
     pub fn open(path: &Path) -> Result<Self, Error> {
         let shown = path.display().to_string();
-        durable_files::create_dir_all(path).map_err(Error::disk("make the folder", &shown))?;
-        let mut options = OpenOptions::new();
-        let lock = options.read(true).write(true).create(true).truncate(false);
-        let mut lock =
-            lock.open(path.join(LOCK)).map_err(Error::disk("open the lock of", &shown))?;
+        private_files::create_dir_all(path).map_err(Error::disk("make the folder", &shown))?;
+        let lock = private_files::writing().read(true).open(path.join(LOCK));
+        let mut lock = lock.map_err(Error::disk("open the lock of", &shown))?;
         take_lock(&lock, path)?;
         let own = format!("{}\n", std::process::id());
         let written = lock.set_len(0).and_then(|()| lock.write_all(own.as_bytes()));
@@ -75,9 +73,7 @@ impl LockedDirectory {
     /// copy of the directory can be detected. Does nothing if `file` cannot be opened.
     #[must_use]
     pub fn with_high_water_file(mut self, file: &Path) -> Self {
-        let mut options = OpenOptions::new();
-        self.high_water_file =
-            options.read(true).write(true).create(true).truncate(false).open(file).ok();
+        self.high_water_file = private_files::writing().read(true).open(file).ok();
         self
     }
 
@@ -122,7 +118,7 @@ impl Disk for LockedDirectory {
     /// and a sync flushes only data.
     fn create(&mut self, name: &str, bytes: u64) -> io::Result<()> {
         self.open.remove(name);
-        File::create(self.path.join(name))?;
+        private_files::writing().truncate(true).open(self.path.join(name))?;
         let file = self.file(name, true)?;
         let zeros = vec![0; ZERO_FILL_BYTES];
         let mut left = bytes;

@@ -29,7 +29,7 @@ const RESTRICTED: &[(&str, &[&str])] = &[
     ("terminal", &["files", "trace"]),
     ("history", &[]),
     ("wal", &[]),
-    ("transport", &[]),
+    ("transport", &["files"]),
     ("mvcc", &[]),
 ];
 

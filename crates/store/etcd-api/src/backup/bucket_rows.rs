@@ -5,6 +5,8 @@
 //! | `key` | a revision, plus `t` for a tombstone | the key-value pair, in protobuf |
 //! | `lease` | the lease ID | ID and TTL, in protobuf |
 //! | `meta` | `finishedCompactRev`, `scheduledCompactRev` | a revision |
+//! | `meta` | `consistent_index` | the last entry of etcd's log that is applied; only read |
+//! | `meta` | `quorateClientProtection` | `tls` or `certificates`; absent without TLS |
 //! | `auth`, `authRoles`, `authUsers` | see the module `auth_buckets` | |
 //! | `alarm`, `cluster`, `members`, `members_removed` | not carried over to a new cluster | |
 //!
@@ -14,6 +16,8 @@
 use prost::Message;
 use quorate_mvcc::{KeyValue, RetainedChange, Revision, Store};
 
+use crate::options::ClientProtection;
+
 pub(crate) const KEY: &str = "key";
 pub(crate) const LEASE: &str = "lease";
 pub(crate) const META: &str = "meta";
@@ -22,6 +26,9 @@ pub(crate) const AUTH: &str = "auth";
 /// compaction.
 pub(crate) const FINISHED_COMPACTION: &[u8] = b"finishedCompactRev";
 pub(crate) const SCHEDULED_COMPACTION: &[u8] = b"scheduledCompactRev";
+/// The other keys in that bucket.
+pub(crate) const APPLIED_INDEX: &[u8] = b"consistent_index";
+pub(crate) const CLIENT_PROTECTION: &[u8] = b"quorateClientProtection";
 
 /// The size of an encoded revision, in bytes.
 const REVISION_BYTES: usize = 17;
@@ -115,7 +122,7 @@ pub(crate) fn read_change(key: &[u8], value: &[u8]) -> Option<RetainedChange> {
 
 /// Returns the rows of all etcd buckets in a backup except `key` and the auth buckets. Some are
 /// empty, but etcd requires them to exist.
-pub(crate) fn tables(store: &Store) -> Vec<InMemoryBucket> {
+pub(crate) fn tables(store: &Store, protection: ClientProtection) -> Vec<InMemoryBucket> {
     let lease = |(id, ttl): (i64, i64)| {
         (id.to_be_bytes().to_vec(), LeaseRow { id, ttl, remaining: 0 }.encode_to_vec())
     };
@@ -126,9 +133,14 @@ pub(crate) fn tables(store: &Store) -> Vec<InMemoryBucket> {
     let compacted = compacted.map(|at| {
         [FINISHED_COMPACTION, SCHEDULED_COMPACTION].map(|key| (key.to_vec(), at.clone()))
     });
+    let mut meta: Vec<BucketRow> = compacted.into_iter().flatten().collect();
+    if protection != ClientProtection::None {
+        meta.push((CLIENT_PROTECTION.into(), protection.name().into()));
+        meta.sort();
+    }
     vec![
         (LEASE, leases),
-        (META, compacted.into_iter().flatten().collect()),
+        (META, meta),
         ("alarm", Vec::new()),
         ("cluster", Vec::new()),
         ("members", Vec::new()),

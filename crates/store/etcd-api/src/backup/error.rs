@@ -10,6 +10,12 @@ pub enum Error {
     /// The trailing SHA-256 is missing or wrong: the file is corrupt or truncated, or is a copy of
     /// a live etcd database.
     HashMismatch,
+    /// The file has no trailing SHA-256, and is not in the folder of an etcd with its log.
+    HashMissing,
+    /// etcd's log has requests that its database lacks.
+    LogAhead,
+    /// etcd's log cannot be read to its end, so it may have requests that the database lacks.
+    LogDamaged,
     /// The file cannot be loaded as a backup because it is the database of a running etcd, which
     /// has locked it.
     InUse,
@@ -37,6 +43,18 @@ impl fmt::Display for Error {
             Self::HashMismatch => out.write_str(
                 "its trailing SHA-256 does not match, so it is corrupt or truncated: use another \
                  backup",
+            ),
+            Self::HashMissing => out.write_str(
+                "it has no SHA-256 at its end, so it is truncated, or is a database of etcd \
+                 without its log: use another backup",
+            ),
+            Self::LogAhead => out.write_str(
+                "etcd's log has requests that its database lacks, so acknowledged writes may be \
+                 lost: start etcd on this folder, and take a snapshot or stop it with SIGTERM",
+            ),
+            Self::LogDamaged => out.write_str(
+                "etcd's log is damaged or cut short, so its database may lack acknowledged \
+                 writes: start etcd on this folder, and take a snapshot or stop it with SIGTERM",
             ),
             Self::InUse => out.write_str(
                 "a running etcd has it open: stop that etcd, or use `etcdctl snapshot save`",

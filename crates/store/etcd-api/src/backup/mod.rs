@@ -6,13 +6,14 @@
 //! or by etcd. [`load_from`] also reads the database of a stopped etcd.
 //!
 //! ```
-//! use quorate_etcd_api::backup::{load_from, save};
+//! use quorate_etcd_api::backup::{SkippedChecks, load_from, save};
 //! use quorate_mvcc::Store;
 //!
 //! let file = tempfile::NamedTempFile::new()?;
 //! save(file.as_file(), &Store::default())?;
-//! let (store, _checksum) = load_from(file.path(), false, &Store::default())?;
-//! assert_eq!(store.revision(), 1);
+//! let skipped = SkippedChecks { hash: true, etcd_log: false };
+//! let (database, _integrity) = load_from(file.path(), skipped, &Store::default())?;
+//! assert_eq!(database.store.revision(), 1);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
@@ -20,11 +21,12 @@ mod auth_buckets;
 mod bolt;
 mod bucket_rows;
 mod error;
+mod etcd_log;
 mod load;
 mod save;
 mod snapshot_hasher;
 
 pub use error::Error;
-pub use load::{ChecksumStatus, load, load_from};
-pub use save::save;
+pub use load::{Database, Integrity, SkippedChecks, load, load_from, load_like};
+pub use save::{save, save_protected};
 pub use snapshot_hasher::{HASH_BYTES, SnapshotHasher};

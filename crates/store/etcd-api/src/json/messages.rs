@@ -7,8 +7,7 @@ use serde::de::IgnoredAny;
 use tokio_stream::StreamExt;
 use tonic::{Code, Status};
 
-use crate::grpc_errors;
-use crate::json::routes::GRPC_PREFIX_BYTES;
+use crate::message_limit::{GRPC_PREFIX_BYTES, message_too_large};
 
 /// Reads consecutive JSON objects from a streaming body.
 pub(super) struct JsonObjectReader {
@@ -17,14 +16,14 @@ pub(super) struct JsonObjectReader {
     /// True if the buffered bytes may contain the end of a JSON object, so that parsing is worth
     /// trying.
     may_end: bool,
-    /// The size limit of one JSON object in bytes: twice the request limit, because base64 makes
+    /// The size limit of one JSON object in bytes: twice that of a message, because base64 makes
     /// keys and values a third larger.
     bytes_max: usize,
 }
 
 impl JsonObjectReader {
-    pub(super) fn new(body: Body, request_bytes: usize) -> Self {
-        let bytes_max = request_bytes.saturating_mul(2);
+    pub(super) fn new(body: Body, message_bytes: usize) -> Self {
+        let bytes_max = message_bytes.saturating_mul(2);
         Self { body: body.into_data_stream(), buffered: BytesMut::new(), may_end: false, bytes_max }
     }
 
@@ -49,7 +48,7 @@ impl JsonObjectReader {
                 }
             }
             if self.buffered.len() > self.bytes_max {
-                return Err(grpc_errors::too_large());
+                return Err(message_too_large(self.buffered.len(), self.bytes_max));
             }
             match self.body.next().await {
                 Some(Ok(more)) => {

@@ -3,10 +3,11 @@
 
 use bytes::{BufMut, Bytes, BytesMut};
 use prost::Message;
-use prost_reflect::{DeserializeOptions, DynamicMessage, MethodDescriptor, SerializeOptions};
+use prost_reflect::{DeserializeOptions, DynamicMessage, Kind, MethodDescriptor, SerializeOptions};
 use serde_json::Value;
 use tonic::Status;
 
+use crate::message_limit::GRPC_PREFIX_BYTES;
 use crate::proto::pool;
 
 /// The JSON gateway's routes, as (URL path after `/v3/`, gRPC service, method). Some methods also
@@ -65,9 +66,6 @@ const PATHS: &[(&str, &str, &str)] = &[
     ("election/resign", "v3electionpb.Election", "Resign"),
 ];
 
-/// The size of the prefix of a gRPC message: a compression flag and the length.
-pub(super) const GRPC_PREFIX_BYTES: usize = 5;
-
 /// A gRPC method that the JSON gateway exposes.
 #[derive(Clone, Debug)]
 pub(super) struct JsonGatewayMethod {
@@ -98,6 +96,33 @@ fn has_rounded_number(json: &Value) -> bool {
     }
 }
 
+/// Removes the line breaks from all base64 in `json`, which is a value of the type `kind`. The
+/// program `base64` writes them, and etcd skips them. Returns true if there were any.
+fn remove_line_breaks(json: &mut Value, kind: &Kind) -> bool {
+    let mut has_removed = false;
+    match (json, kind) {
+        (Value::String(text), Kind::Bytes) if text.contains('\n') || text.contains('\r') => {
+            text.retain(|letter| !matches!(letter, '\n' | '\r'));
+            has_removed = true;
+        }
+        (Value::Array(items), _) => {
+            for item in items {
+                has_removed |= remove_line_breaks(item, kind);
+            }
+        }
+        (Value::Object(fields), Kind::Message(message)) => {
+            for (name, value) in fields {
+                let field = message.get_field_by_json_name(name);
+                if let Some(field) = field.or_else(|| message.get_field_by_name(name)) {
+                    has_removed |= remove_line_breaks(value, &field.kind());
+                }
+            }
+        }
+        _ => {}
+    }
+    has_removed
+}
+
 impl JsonGatewayMethod {
     /// Returns the method's gRPC path.
     pub(super) fn path(&self) -> String {
@@ -109,12 +134,24 @@ impl JsonGatewayMethod {
     /// # Errors
     /// Fails if the object is not a valid request of this method.
     pub(super) fn encode_request(&self, object: &[u8]) -> Result<Bytes, Status> {
-        let mut json = serde_json::Deserializer::from_slice(object);
+        // This fails for an object that is nested too deeply, which may still be a valid request if
+        // all of that is in an unknown field.
+        let mut tree = serde_json::from_slice::<Value>(object).ok();
+        let is_rounded = tree.as_ref().is_some_and(has_rounded_number);
+        let input = self.method.input();
+        let unwrapped =
+            tree.take_if(|tree| remove_line_breaks(tree, &Kind::Message(input.clone())));
+
         let options = DeserializeOptions::new().deny_unknown_fields(false);
-        let message =
-            DynamicMessage::deserialize_with_options(self.method.input(), &mut json, &options);
+        let message = match unwrapped {
+            Some(tree) => DynamicMessage::deserialize_with_options(input, tree, &options),
+            None => {
+                let mut json = serde_json::Deserializer::from_slice(object);
+                DynamicMessage::deserialize_with_options(input, &mut json, &options)
+            }
+        };
         let message = message.map_err(|error| Status::invalid_argument(error.to_string()))?;
-        if serde_json::from_slice(object).is_ok_and(|json| has_rounded_number(&json)) {
+        if is_rounded {
             return Err(Status::invalid_argument(
                 "a number of more than 14 digits with an exponent or a fraction may have been \
                  rounded: send all its digits, in a string",

@@ -3,7 +3,9 @@
 use std::fs::File;
 use std::io::{Cursor, Read, Seek, SeekFrom};
 
-use quorate_etcd_api::backup::{ChecksumStatus, Error, SnapshotHasher, load, load_from, save};
+use quorate_etcd_api::backup::{
+    Error, Integrity, SkippedChecks, SnapshotHasher, load, load_from, save,
+};
 use quorate_mvcc::{Command, KeyRange, Put, Range, Store};
 use quorate_seeds::{seed, size};
 
@@ -101,24 +103,27 @@ fn foreign_and_corrupt_files_are_rejected() {
 }
 
 #[test]
-fn missing_hash_is_accepted_and_wrong_hash_only_if_skipped() {
+fn a_missing_or_wrong_hash_is_accepted_only_if_skipped() {
     let mut store = Store::default();
     (0..300).for_each(|at| put(&mut store, &format!("{at}"), 50));
     let whole = saved(&store);
     let dir = tempfile::tempdir().expect("a folder");
-    assert!(matches!(load_from(dir.path(), false, &Default::default()), Err(Error::NoDatabase)));
-    let read = |bytes: &[u8], skip| {
+    let empty = load_from(dir.path(), SkippedChecks::default(), &Store::default());
+    assert!(matches!(empty, Err(Error::NoDatabase)));
+    let read = |bytes: &[u8], hash| {
         std::fs::write(dir.path().join("db"), bytes).expect("there is room");
-        let (loaded, checksum) = load_from(dir.path(), skip, &Default::default())?;
-        assert_equivalent(&store, &loaded);
-        Ok::<_, Error>(checksum)
+        let skipped = SkippedChecks { hash, etcd_log: true };
+        let (loaded, integrity) = load_from(dir.path(), skipped, &Store::default())?;
+        assert_equivalent(&store, &loaded.store);
+        Ok::<_, Error>(integrity)
     };
     let bare = &whole[..whole.len() - 32];
     let wrong = [bare, &[0; 32]].concat();
-    assert!(matches!(read(&whole, false), Ok(ChecksumStatus::Valid)));
-    assert!(matches!(read(bare, false), Ok(ChecksumStatus::Missing)));
+    assert!(matches!(read(&whole, false), Ok(Integrity::HashValid)));
+    assert!(matches!(read(bare, false), Err(Error::HashMissing)));
+    assert!(matches!(read(bare, true), Ok(Integrity::HashMissing)));
     assert!(matches!(read(&wrong, false), Err(Error::HashMismatch)));
-    assert!(matches!(read(&wrong, true), Ok(ChecksumStatus::Mismatch)));
+    assert!(matches!(read(&wrong, true), Ok(Integrity::HashWrong)));
     assert!(matches!(read(&bare[..bare.len() - 4096], true), Err(Error::Corrupt(_))));
 }
 

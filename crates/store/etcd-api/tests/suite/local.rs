@@ -180,7 +180,7 @@ impl Replica for InMemoryReplica {
     }
 
     fn options(&self) -> Options {
-        self.options
+        self.options.clone()
     }
 
     fn metrics(&self) -> String {

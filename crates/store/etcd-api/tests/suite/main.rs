@@ -36,3 +36,4 @@ mod request_generator;
 mod snapshots;
 mod tls;
 mod watches;
+mod web_clients;

@@ -4,7 +4,7 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use quorate_etcd_api::backup::{ChecksumStatus, Error, load, load_from};
+use quorate_etcd_api::backup::{Error, Integrity, SkippedChecks, load, load_from};
 use serde_json::Value as Json;
 
 use crate::etcd::EtcdProcess;
@@ -133,12 +133,16 @@ async fn data_directory_of_a_killed_etcd_is_read() {
     // A physical compaction returns once it, and everything before it, is committed to the file.
     assert_eq!(etcdctl(&url, "compaction 15 --physical", "").stderr, "");
     let [revision, hash, ..] = &store_summary(&url)[..] else { panic!("it says that") };
-    assert!(matches!(load_from(&data, false, &Default::default()), Err(Error::InUse)));
+    assert!(matches!(
+        load_from(&data, SkippedChecks::default(), &Default::default()),
+        Err(Error::InUse)
+    ));
     etcd.kill();
     for path in [data.join("member/snap/db"), data.join("member"), data] {
-        let (store, checksum) =
-            load_from(&path, false, &Default::default()).expect("etcd wrote it");
-        assert_eq!((checksum, store.compacted()), (ChecksumStatus::Missing, Some(15)));
+        let (database, integrity) =
+            load_from(&path, SkippedChecks::default(), &Default::default()).expect("etcd wrote it");
+        let store = database.store;
+        assert_eq!((integrity, store.compacted()), (Integrity::LogApplied, Some(15)));
         assert_eq!(store.revision().to_string(), *revision);
         assert_eq!(store.hash(0).expect("it can be read").to_string(), *hash);
         assert!(store.leases().count() == 1 && store.users().user("ann").is_some());

@@ -65,8 +65,8 @@ async fn add_ann(channel: Channel) {
     users.auth_enable(pb::AuthEnableRequest {}).await.expect("root is there");
 }
 
-/// With only her certificate, ann gets exactly her permissions, over gRPC and JSON. A client
-/// without a certificate is rejected.
+/// With only her certificate, ann gets exactly her permissions over gRPC, and none over JSON,
+/// which a browser could send for any page. A client without a certificate is rejected.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "needs etcdctl, curl"]
 async fn client_certificate_authenticates_a_user() {
@@ -94,7 +94,7 @@ async fn client_certificate_authenticates_a_user() {
     let range = format!("{cert_args} https://{address}/v3/kv/range -d {{\"key\":\"YQ==\"}}");
     let output = curl(&range);
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(text.contains(r#""value":"MQ==""#), "{text}");
+    assert!(text.contains("user name is empty"), "{text}");
     let health = curl(&format!("{cert_args} https://{address}/health"));
     assert_eq!(health.stdout, br#"{"health":"true","reason":""}"#);
     assert!(!curl(&format!("https://{address}/health")).status.success());

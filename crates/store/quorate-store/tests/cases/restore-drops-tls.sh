@@ -1,5 +1,5 @@
 #!/bin/bash
-# The old group takes only clients with certificates. The restored one must too, or restore must say that it does not.
+# The old group takes only clients with certificates. The restored one must too, unless --no-tls asks otherwise.
 . "$(dirname "$0")/group.sh"
 set -e
 quorate-store certs keys --server 127.0.0.1 --user api
@@ -19,5 +19,5 @@ quorate-store restore b.db --data like --port $port --nodes 1 --like g/p0.toml
 rm -r g
 group far/new raft; grep ETCDCTL_CACERT far/new.log; is_protected
 group like raft; is_protected
-quorate-store restore b.db --data bare --port $port --nodes 1 | grep 'WARNING.* no TLS'
+quorate-store restore b.db --data bare --port $port --nodes 1 --no-tls | grep 'WARNING.* no TLS'
 group bare raft "${files[@]}"; is_protected

@@ -36,14 +36,15 @@ fn restored_group_continues_from_a_backup() {
     let message = String::from_utf8_lossy(&watch.stderr).into_owned();
     assert!(message.contains("required revision has been compacted"), "{message}");
     assert_eq!(run(&["restore", &file, "--data", &new]).code, 2, "the folder is taken");
-    // Without its hash, the backup looks like the database of a stopped etcd.
+    // Without its hash, the backup looks like the database of an etcd whose log is gone.
     let (bytes, snap) =
         (fs::read(&file).expect("it is there"), folder.path().join("etcd/member/snap"));
     let bare = &bytes[..bytes.len() - 32];
     fs::create_dir_all(&snap)
         .and_then(|()| fs::write(snap.join("db"), bare))
         .expect("there is room");
-    let restored = run(&["restore", &at("etcd"), "--data", &at("second")]);
+    assert_eq!(run(&["restore", &at("etcd"), "--data", &at("second")]).code, 3);
+    let restored = run(&["restore", &at("etcd"), "--data", &at("second"), "--skip-hash-check"]);
     assert!(restored.code == 0 && restored.out.contains("has no hash"), "{}", restored.err);
     fs::write(&file, [bare, &[0; 32]].concat()).expect("there is room");
     assert!(run(&["restore", &file, "--data", &at("third")]).err.contains("--skip-hash-check"));

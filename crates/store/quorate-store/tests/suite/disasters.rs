@@ -6,7 +6,7 @@ use std::process::Command;
 use std::{env, fs};
 
 /// Runs bash in a new folder, with 100 ports from `PORT` on. The test fails if bash does.
-fn bash(args: &[&str]) {
+pub(crate) fn bash(args: &[&str]) {
     // The last of the ports marks them as taken, also for the tests of other processes.
     let free = |port: u16| Some((port, TcpListener::bind(("127.0.0.1", port + 99)).ok()?));
     let (port, _mark) = (11_000..14_000).step_by(100).find_map(free).expect("some are free");
@@ -23,7 +23,7 @@ fn bash(args: &[&str]) {
     );
 }
 
-fn case(name: &str) {
+pub(crate) fn case(name: &str) {
     bash(&[&format!("{}/tests/cases/{name}.sh", env!("CARGO_MANIFEST_DIR"))]);
 }
 

@@ -2,6 +2,7 @@
 
 mod auth;
 mod backups;
+mod closed_by_default;
 mod cluster_end_to_end;
 mod disasters;
 mod members;
@@ -9,6 +10,7 @@ mod one_decision;
 mod open_file_limit;
 mod program;
 mod traitors;
+mod users_files;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-store");
 

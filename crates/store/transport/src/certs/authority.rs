@@ -1,17 +1,17 @@
 //! A certificate authority (CA) whose files are in a folder, and the certificates that it signs.
 
 use std::fmt::Display;
-use std::fs::{self, File, OpenOptions};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use quorate_files::{NewFile, excerpt};
 use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose,
 };
 use time::{Duration, OffsetDateTime};
 
-use super::certificates;
+use super::{certificates, pem_text};
 use crate::protocol::error::Error;
 
 /// Validity period of a certificate in days: ten years.
@@ -36,8 +36,8 @@ impl<'a> Authority<'a> {
         let failed = |error| refusal(&file, error);
         let (params, key) = (authority_params(name), KeyPair::generate().map_err(failed)?);
         let certificate = params.self_signed(&key).map_err(failed)?;
-        write(&key_file, true, &key.serialize_pem())?;
-        write(&file, false, &certificate.pem())?;
+        write_new(&key_file, &key.serialize_pem())?;
+        write_new(&file, &certificate.pem())?;
         Ok(Self { folder, name: name.into(), issuer: Issuer::new(params, key) })
     }
 
@@ -77,17 +77,14 @@ impl<'a> Authority<'a> {
                 return Err(refusal(&file, "it is there already; --renew replaces it"));
             }
             let key = KeyPair::generate().map_err(failed)?;
-            write(&key_file, true, &key.serialize_pem())?;
-            return write(&file, false, &sign(&key)?.pem());
+            write_new(&key_file, &key.serialize_pem())?;
+            return write_new(&file, &sign(&key)?.pem());
         }
         if issuer_and_key(&certificates(&file)?[0]).is_none_or(|(issuer, _)| issuer != self.name) {
             return Err(refusal(&file, "another authority has signed it, and must renew it"));
         }
-        let new = file.with_extension("pem.new");
-        // An interrupted renewal may have left this file.
-        let _ = fs::remove_file(&new);
-        write(&new, false, &sign(&read_key(&key_file)?)?.pem())?;
-        let replaced = fs::rename(&new, &file).and_then(|()| File::open(self.folder)?.sync_all());
+        let renewed = sign(&read_key(&key_file)?)?.pem();
+        let replaced = quorate_files::write(&file, renewed.as_bytes());
         replaced.map_err(|source| Error::File { operation: "replace", file, source })
     }
 }
@@ -108,8 +105,7 @@ fn issuer_and_key(der: &[u8]) -> Option<(String, Vec<u8>)> {
 }
 
 fn read_key(file: &Path) -> Result<KeyPair, Error> {
-    let text = fs::read_to_string(file).map_err(|error| refusal(file, error))?;
-    KeyPair::from_pem(&text).map_err(|error| refusal(file, error))
+    KeyPair::from_pem(&pem_text(file)?).map_err(|error| refusal(file, excerpt(&error.to_string())))
 }
 
 /// Adds what all certificates have: the common name and the validity period.
@@ -127,15 +123,11 @@ fn authority_params(name: &str) -> CertificateParams {
     params
 }
 
-/// Writes and syncs a new file. Fails if it exists.
-fn write(file: &Path, secret: bool, text: &str) -> Result<(), Error> {
-    let mut options = OpenOptions::new();
-    options.write(true).create_new(true);
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, if secret { 0o600 } else { 0o644 });
-    let written = options.open(file).and_then(|mut opened| {
-        opened.write_all(text.as_bytes())?;
-        opened.sync_all()
+/// Durably writes a file that only its owner can read. Fails if it exists.
+fn write_new(file: &Path, text: &str) -> Result<(), Error> {
+    let written = NewFile::create_private(file).and_then(|mut new| {
+        new.write_all(text.as_bytes())?;
+        new.commit_new()
     });
     written.map_err(|source| Error::File { operation: "write", file: file.into(), source })
 }

@@ -2,7 +2,6 @@
 //!
 //! They have their own certificate authority (CA), which need not be trusted for peer connections.
 
-use std::fs::DirBuilder;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -15,7 +14,7 @@ use rustls::server::WebPkiClientVerifier;
 use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
 
 use super::authority::{Authority, NAME_PREFIX};
-use super::certificates;
+use super::{certificates, create_folder, not_pem, pem_text};
 use crate::protocol::error::Error;
 
 /// The application protocols offered to clients.
@@ -41,6 +40,11 @@ fn unusable(file: &Path, why: &dyn std::fmt::Display) -> Error {
     Error::Certificate { file: file.into(), what }
 }
 
+fn private_key(file: &Path) -> Result<PrivateKeyDer<'static>, Error> {
+    let key = PrivateKeyDer::from_pem_slice(pem_text(file)?.as_bytes());
+    key.map_err(|error| unusable(file, &not_pem(&error)))
+}
+
 /// Reads the trusted root certificates from a file.
 fn roots(file: &Path) -> Result<Arc<RootCertStore>, Error> {
     let mut roots = RootCertStore::empty();
@@ -52,8 +56,7 @@ fn roots(file: &Path) -> Result<Arc<RootCertStore>, Error> {
 
 impl ServerTlsFiles {
     fn own(&self) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), Error> {
-        let key = PrivateKeyDer::from_pem_file(&self.key);
-        let key = key.map_err(|error| unusable(&self.key, &format!("{error:?}")))?;
+        let key = private_key(&self.key)?;
         Ok((certificates(&self.certificate)?, key))
     }
 
@@ -133,9 +136,8 @@ impl ClientTlsFiles {
         let mut client = match &self.own {
             None => client.with_no_client_auth(),
             Some((certificate, key)) => {
-                let own = PrivateKeyDer::from_pem_file(key);
-                let own = own.map_err(|error| unusable(key, &format!("{error:?}")))?;
-                let client = client.with_client_auth_cert(certificates(certificate)?, own);
+                let key = private_key(key)?;
+                let client = client.with_client_auth_cert(certificates(certificate)?, key);
                 client.map_err(|error| unusable(certificate, &error))?
             }
         };
@@ -216,8 +218,7 @@ pub fn make_for_clients(
             return Err(Error::Certificate { file: folder.join(user), what });
         }
     }
-    let failed = |source| Error::File { operation: "make the folder", file: folder.into(), source };
-    DirBuilder::new().recursive(true).create(folder).map_err(failed)?;
+    create_folder(folder)?;
     let authority = match renew || folder.join(AUTHORITY).with_extension("pem").exists() {
         true => Authority::open(folder, AUTHORITY)?,
         false => Authority::create(folder, AUTHORITY, &format!("{NAME_PREFIX}{AUTHORITY}"))?,

@@ -56,6 +56,8 @@ pub enum Error {
         /// The underlying I/O error.
         source: io::Error,
     },
+    /// A certificate or a key is too large, or is not text.
+    Text(quorate_files::ReadError),
     /// A TLS certificate or key is invalid, cannot be generated, or would replace an existing file.
     Certificate {
         /// The invalid or already existing file, or the path at which no certificate could be
@@ -93,6 +95,7 @@ impl fmt::Display for Error {
             Self::File { operation, file, source } => {
                 write!(f, "cannot {operation} {}: {source}", file.display())
             }
+            Self::Text(error) => error.fmt(f),
             Self::Certificate { file, what } => write!(f, "{}: {what}", file.display()),
         }
     }

@@ -41,8 +41,7 @@ fn keys_are_private_and_never_overwritten() {
     for name in &names {
         use std::os::unix::fs::PermissionsExt;
         let mode = folder.join(name).metadata().expect("it is there").permissions().mode();
-        let readable = if name.ends_with(".key") { 0 } else { 0o044 };
-        assert_eq!(mode & 0o177, readable, "{name}: {mode:o}");
+        assert_eq!(mode & 0o177, 0, "{name}: {mode:o}");
     }
     let before = std::fs::read(folder.join("p2.key")).expect("it is there");
     std::fs::remove_file(folder.join("ca.key")).expect("it is there");

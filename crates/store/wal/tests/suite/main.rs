@@ -5,7 +5,7 @@ mod fault_injection;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use quorate_wal::memory::MemoryDisk;
-use quorate_wal::{Error, LockedDirectory, SECTOR_BYTES, Settings, Wal, durable_files};
+use quorate_wal::{Error, LockedDirectory, SECTOR_BYTES, Settings, Wal, private_files};
 
 use fault_injection::FaultCounts;
 use quorate_seeds::{seed, size};
@@ -230,15 +230,21 @@ fn querying_the_lock_holder_does_not_block_opening() {
 }
 
 #[test]
-fn a_file_is_replaced_as_a_whole() {
+fn a_new_log_is_private_with_all_its_new_folders() {
+    use std::os::unix::fs::PermissionsExt;
+
     let at = tempfile::tempdir().expect("a folder");
     let folder = at.path().join("a/b/c");
-    durable_files::create_dir_all(&folder).expect("there is room");
-    for text in ["one", "two"] {
-        durable_files::write_file(&folder.join("file"), text.as_bytes()).expect("there is room");
-        assert_eq!(std::fs::read_to_string(folder.join("file")).expect("it is there"), text);
-    }
-    assert_eq!(std::fs::read_dir(&folder).expect("a folder").count(), 1, "nothing else is left");
+    private_files::create_dir_all(&at.path().join("a")).expect("there is room");
+    let disk = LockedDirectory::open(&folder).expect("there is room");
+    let mut wal = Wal::open(disk, Settings { segment_bytes: 2_048 }).expect("it is empty").wal;
+    wal.append(b"a vote").and_then(|()| wal.commit()).expect("there is room");
+
+    let mode = |path: &std::path::Path| path.metadata().expect("it is there").permissions().mode();
+    assert!(folder.ancestors().take(3).all(|made| mode(made) & 0o777 == 0o700));
+    let files = std::fs::read_dir(&folder).expect("a folder").flatten();
+    let modes = Vec::from_iter(files.map(|file| mode(&file.path()) & 0o777));
+    assert!(modes.len() >= 2 && modes.iter().all(|mode| *mode == 0o600), "{modes:?}");
 }
 
 /// A log that went on beyond its last number could not be read again.
