@@ -29,6 +29,8 @@ mod settings;
 mod shared_state;
 mod signing_keys;
 mod startup_admission;
+#[cfg(test)]
+mod stored_formats;
 mod toml_file;
 mod traitor;
 mod traitor_strategy;

@@ -19,6 +19,7 @@ mod recorded_requests;
 mod recorded_responses;
 mod reference_model;
 mod request_generator;
+mod stored_formats;
 mod value_spilling;
 mod watch_events;
 

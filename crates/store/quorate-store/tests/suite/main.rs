@@ -9,6 +9,7 @@ mod members;
 mod one_decision;
 mod open_file_limit;
 mod program;
+mod stored_data;
 mod traitors;
 mod users_files;
 
