@@ -8,6 +8,7 @@ mod disasters;
 mod members;
 mod one_decision;
 mod open_file_limit;
+mod packaging;
 mod program;
 mod stored_data;
 mod traitors;
