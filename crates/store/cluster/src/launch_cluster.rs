@@ -89,8 +89,8 @@ fn start(
     folder: &Path,
 ) -> Result<Vec<LocalNodeProcess>, Failure> {
     create_dir_all(folder).map_err(system_error)?;
-    // A folder with other files is the user's, and keeps its mode. The new files are private anyway,
-    // so it does no harm if the mode cannot be changed.
+    // A folder with other files is the user's, and keeps its mode. The new files are private
+    // anyway, so it does no harm if the mode cannot be changed.
     if fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_none()) {
         let _ = restrict(folder);
     }

@@ -89,7 +89,7 @@ pub fn load_from(
         };
     }
 
-    // A backup that has lost its hash looks like etcd's own database. Only the log tells them apart.
+    // A backup without its hash looks like etcd's own database. Only the log tells them apart.
     BoltReader::open(&mut file, size)?;
     let log = etcd_log::files_beside(&path)?;
     if log.is_empty() && !skipped.hash {

@@ -12,8 +12,8 @@ use quorate_mvcc::{
 const COMMANDS: &str = include_str!("../golden/commands.hex");
 const SNAPSHOT: &str = include_str!("../golden/snapshot.hex");
 
-/// Returns the samples, after asserting that each pattern matches one of them. The patterns must be
-/// exhaustive, so a new variant does not compile until it has a pattern, and fails without a sample.
+/// Returns the samples, after asserting that each matches its pattern. The patterns must be
+/// exhaustive, so a new variant does not compile until it has a sample.
 macro_rules! every_variant {
     ($($pattern:pat => [$($sample:expr),+ $(,)?]),+ $(,)?) => {{
         let mut samples = Vec::new();
@@ -95,10 +95,11 @@ fn transactions() -> Vec<Txn> {
     };
     compares.extend(relations.into_iter().map(|relation| Compare::Version(keys(), relation, 5)));
 
+    let delete = Delete { key_range: keys(), previous: true };
     let inner = Txn { failure: vec![TxnOperation::Put(put(3))], ..Txn::default() };
     let mut operations = every_variant! {
         TxnOperation::Put(_) => [TxnOperation::Put(put(0))],
-        TxnOperation::Delete(_) => [TxnOperation::Delete(Delete { key_range: keys(), previous: true })],
+        TxnOperation::Delete(_) => [TxnOperation::Delete(delete)],
         TxnOperation::Txn(_) => [TxnOperation::Txn(inner)],
         TxnOperation::Range(_) => [TxnOperation::Range(Range::default())],
     };
@@ -117,8 +118,9 @@ fn member(name: &str, learner: bool) -> Member {
 
 fn member_changes() -> Vec<MemberChange> {
     use MemberChange::{Add, Bootstrap, Promote, Publish, Remove, UpdatePeerUrls};
+    let members = vec![member("a", false), member("b", false)];
     every_variant! {
-        Bootstrap { .. } => [Bootstrap { members: vec![member("a", false), member("b", false)], slots: 32 }],
+        Bootstrap { .. } => [Bootstrap { members, slots: 32 }],
         Add(_) => [Add(member("c", true)), Add(member("d", false))],
         UpdatePeerUrls(..) => [UpdatePeerUrls(1, vec!["http://e:2380".into()])],
         Publish(..) => [Publish(2, "f".into(), vec!["http://f:2379".into()])],

@@ -30,7 +30,9 @@ fn the_unit_starts_the_member_of_the_guide_within_its_writable_folder() {
          cat >{config} <<END\n{file}\nEND
          for QUORATE_START in --new ''; do
              : >log; {command} 2>log &
-             until grep -q 'serving clients' log; do kill -0 $! || {{ cat log; exit 1; }}; sleep 0.05; done
+             until grep -q 'serving clients' log; do
+                 kill -0 $! || {{ cat log; exit 1; }}; sleep 0.05
+             done
              kill $!; wait $!
          done
          [ -d state/p0/log ]; [ \"$(echo *)\" = 'log state' ]"
