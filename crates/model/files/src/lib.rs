@@ -16,4 +16,4 @@ mod write;
 pub use names::{Clash, check_output, has_ending};
 pub use nesting::{TomlError, parse_toml};
 pub use read::{ReadError, decoded, excerpt, open_text, read_text, text_of};
-pub use write::{NewFile, write, write_private};
+pub use write::{NewFile, UNFINISHED_PREFIX, write, write_private};

@@ -5,15 +5,13 @@ use std::ops::Range;
 use serde::de::DeserializeOwned;
 use toml::de::{DeTable, DeValue, Deserializer};
 
-use crate::read::excerpt;
-
 /// The most tables and arrays within each other. The crate `toml` has the same limit.
 const NESTING_MAX: usize = 80;
 
 /// Why a text is not the TOML that was expected.
 #[derive(Clone, Debug)]
 pub struct TomlError {
-    /// What is wrong, in one short line.
+    /// What is wrong. It may repeat a key or a value, however long.
     pub message: String,
     /// The bytes of the text at which it is wrong, if that is known.
     pub span: Option<Range<usize>>,
@@ -33,7 +31,7 @@ pub fn parse_toml<T: DeserializeOwned>(text: &str) -> Result<T, TomlError> {
         if error.message().contains("recursion") {
             return too_deep(error.span());
         }
-        TomlError { message: excerpt(error.message()).into_owned(), span: error.span() }
+        TomlError { message: error.message().into(), span: error.span() }
     };
 
     // The parser limits braces and the dots of a key, but not both together. Their product would

@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempPath;
 
+/// The name of a [`NewFile`] begins with this until its commit. A killed process leaves it behind.
+pub const UNFINISHED_PREFIX: &str = ".quorate-";
+
 /// The most symbolic links that are followed in a row, as in Linux.
 const LINKS_MAX: usize = 40;
 
@@ -78,7 +81,7 @@ impl NewFile {
             std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
         }
         let new = tempfile::Builder::new()
-            .prefix(".quorate-")
+            .prefix(UNFINISHED_PREFIX)
             .make_in(folder_of(&target), |name| options.open(name))?;
         let (file, temporary) = new.into_parts();
         if !is_private && let Some(permissions) = old_permissions {

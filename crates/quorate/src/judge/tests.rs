@@ -2,7 +2,7 @@
 
 use super::judge;
 use crate::evidence::Evidence;
-use crate::plan::gather;
+use crate::plan::{SoFar, gather};
 use crate::{Experiment, Outcome};
 
 fn experiment(keys: &str) -> Experiment {
@@ -18,7 +18,7 @@ fn outcome(asked: &str, evidence: &[Evidence]) -> Option<Outcome> {
 fn assert_only_for_its_question(expected: Outcome, base: &str, pairs: &[(&str, &str)]) {
     for (given, asked) in pairs {
         let [given, asked] = [given, asked].map(|keys| format!("{base}; {keys}"));
-        let evidence = gather(&experiment(&given)).expect(&given).evidence;
+        let evidence = gather(&experiment(&given), &SoFar::default()).expect(&given).evidence;
         assert_eq!(outcome(&given, &evidence), Some(expected), "{given}");
         assert_ne!(outcome(&asked, &evidence), Some(expected), "{given} answers {asked}");
     }
@@ -98,7 +98,9 @@ fn without_evidence_nothing_is_proved() {
 #[test]
 fn a_plan_has_other_groups_only_where_the_question_allows_them() {
     let most = |keys: &str| {
-        let ledger = gather(&experiment(&format!("protocol = 'flood-set'; {keys}"))).expect(keys);
+        let ledger =
+            gather(&experiment(&format!("protocol = 'flood-set'; {keys}")), &SoFar::default())
+                .expect(keys);
         ledger.evidence.iter().map(|evidence| evidence.experiment.group.f).max()
     };
     assert_eq!(["", "f = 1", "max-crashes = 1"].map(most), [2, 1, 1].map(Some));

@@ -1,7 +1,6 @@
 //! `all-sizes` proves a protocol with anonymous handlers for every n and f and for all ballots.
 
 use quorate::Result;
-use quorate::ballot_certificate::CertificateFile;
 use quorate::kernel::{Data, Mutation};
 use quorate::prelude::*;
 use quorate::threshold::theorem::{FaultKind, Resilience, Sizes, Theorem};
@@ -10,6 +9,8 @@ use quorate_all_sizes::marked::{self, Prover};
 use quorate_built_in::catalogue;
 use quorate_protocols::consensus::paxos::{MUTANTS, Paxos};
 use serde_json::{Value as Json, json};
+
+use crate::certificates::read_certificate;
 
 fn paxos() -> Question {
     Question::default().protocol("paxos")
@@ -246,7 +247,7 @@ fn verify_changed(changes: &[&dyn Fn(&mut Json)]) -> Result<Vec<Result<Vec<Strin
         let mut file: Json = serde_json::from_str(&text).expect("a certificate is JSON");
         change(&mut file);
         std::fs::write(&path, file.to_string()).expect("the folder is writable");
-        let file = CertificateFile::read(&path).expect("it is still a certificate")?;
+        let file = read_certificate(&path)?;
         results.push(file.verify(catalogue()).map(|verified| verified.requirements));
     }
     Ok(results)

@@ -5,10 +5,11 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::path::Path;
 
 use quorate::Result;
-use quorate::ballot_certificate::CertificateFile;
 use quorate::kernel::engine::{ballot_key, epoch_of};
 use quorate::kernel::{Notation, Renamed};
 use quorate::prelude::*;
+
+use crate::certificates::read_certificate;
 
 const HASH: u64 = 0;
 const TEXT: u64 = 1;
@@ -201,7 +202,7 @@ fn the_search_with_real_ballots_refuses_what_the_layers_accept() -> Result<()> {
         let mut edited = certificate.clone();
         edited["question"]["set"] = serde_json::json!([format!("trick={trick}")]);
         std::fs::write(&path, edited.to_string()).expect("the folder is writable");
-        CertificateFile::read(&path).expect("it has the schema")?.verify(&catalogue)
+        read_certificate(&path)?.verify(&catalogue)
     };
 
     let real = verify(HASH)?.real;

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use quorate::Result;
-use quorate::ballot_certificate::CertificateFile;
 use quorate::prelude::*;
 use quorate::verdict::Note;
 use quorate::verdict::Unbounded;
 use serde_json::{Value as Json, json};
+
+use crate::certificates::read_certificate;
 
 /// A way in which a variation differs from plain Paxos.
 #[derive(Clone, Copy, Debug)]
@@ -318,7 +319,7 @@ impl Attempt {
         std::fs::write(&self.path, certificate.to_string()).expect("the folder is writable");
         let mut catalogue = quorate_built_in::catalogue().clone();
         catalogue.add(protocol::<Synod>().into());
-        let file = CertificateFile::read(&self.path).expect("it has the schema");
+        let file = read_certificate(&self.path);
         file.and_then(|file| file.verify(&catalogue)).err().map(|why| why.to_string())
     }
 }

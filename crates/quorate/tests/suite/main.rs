@@ -10,6 +10,7 @@ mod ballots_are_opaque;
 mod ballots_as_written;
 mod ballots_beside_search;
 mod ballots_from_grammar;
+mod certificates;
 mod clocks;
 mod clocks_beside_grid;
 mod common_coin_liveness_attack;

@@ -8,7 +8,7 @@
 //! assert!(quorate_cluster::processes::checked_size(0).is_err());
 //! ```
 
-pub mod escapes;
+mod escapes;
 mod launch_cluster;
 mod node;
 mod options;

@@ -20,7 +20,6 @@ mod up_args;
 use std::path::PathBuf;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_cluster::escapes::escaped;
 use quorate_cluster::processes::network_runtime;
 use quorate_server::ServerError;
 use quorate_terminal::help::{CommandExamples, DocsCommand, with_examples};
@@ -163,11 +162,6 @@ fn program() -> clap::Command {
 /// # Errors
 /// If the command fails. The error has the exit code, and says what to do.
 pub fn run() -> Result<u8, CommandError> {
-    // An error may repeat a path, a line of a file or the answer of another process.
-    run_command().map_err(|error| CommandError { text: escaped(&error.text), ..error })
-}
-
-fn run_command() -> Result<u8, CommandError> {
     let matches = program().get_matches();
     let given = matches.subcommand_matches("up").unwrap_or(&matches);
     match &Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit()).command {

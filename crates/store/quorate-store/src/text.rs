@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use quorate_cluster::escapes::escaped;
 use quorate_terminal::command_error::CommandError;
+use quorate_terminal::text::printable;
 use quorate_terminal::text::quoted;
 
 /// Prints to standard output, without raw control characters.
 pub(super) fn print(text: &str) -> Result<(), CommandError> {
-    quorate_terminal::output::print(&escaped(text))
+    quorate_terminal::output::print(&printable(text))
 }
 
 /// Returns a path as one argument of a shell command, which no program takes for an option.

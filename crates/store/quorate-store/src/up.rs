@@ -17,11 +17,11 @@ use crate::status::{EndpointStatus, query_all};
 use crate::text::{argument, print};
 use crate::up_args::UpArgs;
 use crate::{network_runtime, to_failure};
-use quorate_cluster::escapes::escaped;
 use quorate_cluster::processes::{LocalNodeProcess, system_error};
 use quorate_terminal::command_error::{CommandError, exit};
 use quorate_terminal::executables::name;
 use quorate_terminal::output_queue::STDOUT;
+use quorate_terminal::text::printable;
 use quorate_terminal::text::quoted;
 
 /// The time within which a group without data must elect a leader.
@@ -276,7 +276,7 @@ impl SupervisedCluster {
         };
         let environment = endpoints.first().map(environment).unwrap_or_default();
         let usage = self.usage_message(args, (&lines, &environment), folder, began.elapsed());
-        STDOUT.push(escaped(&usage));
+        STDOUT.push(printable(&usage).into_owned());
         if args.once {
             return Ok(exit::AS_EXPECTED);
         }
@@ -289,7 +289,7 @@ impl SupervisedCluster {
             for (running, (role, _)) in self.processes.iter_mut().zip(&self.roles) {
                 let pid = running.pid();
                 if let Some(status) = running.poll_exit() {
-                    let again = escaped(&argument(&running.config));
+                    let again = printable(&argument(&running.config)).into_owned();
                     STDOUT.push(format!(
                         "{} (process {pid}) has ended: {status}. To start it again:\n  {} {} \
                          --config {again}\n",

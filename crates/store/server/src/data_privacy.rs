@@ -15,7 +15,7 @@ const ENTRIES: [&str; 5] = [LOG_DIR, EVIDENCE_DIR, PEERS_FILE, PUBLIC_KEYS_FILE,
 
 /// Returns true for the name that a file has while [`quorate_files::NewFile`] writes it.
 fn is_unfinished(name: &str) -> bool {
-    name.starts_with(".quorate-")
+    name.starts_with(quorate_files::UNFINISHED_PREFIX)
 }
 
 /// Returns true if the store has written everything in `folder`, as `is_ours` says of each name.

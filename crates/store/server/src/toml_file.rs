@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use quorate_files::{excerpt, read_text};
+use quorate_files::{excerpt, parse_toml, read_text};
 use serde::de::DeserializeOwned;
 
 use crate::settings::ServerError;
@@ -13,10 +13,9 @@ pub(crate) const TEXT_BYTES_MAX: u64 = 1 << 20;
 /// Reads a file. An error gives the position, and the beginning of that line.
 pub(crate) fn read_toml<T: DeserializeOwned>(path: &Path) -> Result<T, ServerError> {
     let text = read_text(path, TEXT_BYTES_MAX)?;
-    toml::from_str(&text).map_err(|error| {
-        // The parser's own text would repeat the whole line, however long it is.
-        let (shown, why) = (path.display(), shortened(error.message()));
-        let start = error.span().filter(|span| span.end > 0).map(|span| span.start);
+    parse_toml(&text).map_err(|error| {
+        let (shown, why) = (path.display(), shortened(&error.message));
+        let start = error.span.filter(|span| span.end > 0).map(|span| span.start);
         let Some(before) = start.and_then(|start| text.get(..start)) else {
             return ServerError::Settings(format!("{shown}: {why}"));
         };

@@ -37,7 +37,7 @@ pub fn read_table(path: &Path) -> Result<toml::Table> {
 /// Parses the text of the file `name`. An error is one line, however long the line at fault is.
 pub(crate) fn parse_toml<T: DeserializeOwned>(name: &str, text: &str) -> Result<T> {
     quorate_files::parse_toml(text).map_err(|error| {
-        let why = printable(&error.message);
+        let why = printable(&excerpt(&error.message));
 
         // A key that the whole file lacks has an empty place at its start.
         let place = error.span.filter(|span| span.end > 0);
