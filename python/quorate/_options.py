@@ -93,6 +93,8 @@ class ModelOptions(TypedDict, total=False):
 
     #: A time limit, in seconds or as text such as `"5m"`. The verdict says if it was reached.
     budget: float | str
+    #: A memory limit, in bytes or as text such as `"8G"`. The default is 4 GiB.
+    memory: int | str
     #: The number of threads. The default is one for each core.
     threads: int
     #: Names for p0, p1 and so on, in the other keywords and in the report.
@@ -230,8 +232,6 @@ class CheckOptions(RunOptions, total=False):
     #: Whether to compare states by fingerprints of 128 bits, instead of 64.
     wide_fingerprints: bool
 
-    #: A memory limit, in bytes or as text such as `"8G"`. The default is 4 GiB.
-    memory: int | str
     #: A file in which an unfinished search is saved. If the file exists, the search continues.
     checkpoint: str | os.PathLike[str]
     #: A file with the addresses of machines that share the search. It needs a special build.

@@ -167,9 +167,7 @@ impl Key {
         match (self.section, self.name) {
             (_, "plot" | "shard") => method != Method::Run,
             (Section::Sweep, _) | (_, "results" | "merge") => method == Method::Sweep,
-            (Section::Bounds | Section::Search | Section::Files, _) | (_, "memory") => {
-                method == Method::Check
-            }
+            (Section::Bounds | Section::Search | Section::Files, _) => method == Method::Check,
             _ => true,
         }
     }

@@ -6,12 +6,14 @@ mod byzantine_group;
 mod certs;
 mod endpoint;
 mod evidence;
+mod group_privacy;
 mod join;
 mod new_group;
 mod old_settings;
 mod restore;
 mod serve;
 mod status;
+mod text;
 mod up;
 mod up_args;
 

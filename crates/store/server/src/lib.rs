@@ -6,6 +6,8 @@ mod commit_hint;
 mod config;
 mod consensus_thread;
 mod data_dir;
+mod data_layout;
+mod data_privacy;
 mod evidence;
 mod evidence_files;
 mod heap_trim;
@@ -27,6 +29,9 @@ mod settings;
 mod shared_state;
 mod signing_keys;
 mod startup_admission;
+#[cfg(test)]
+mod stored_formats;
+mod toml_file;
 mod traitor;
 mod traitor_strategy;
 mod value_file;
@@ -36,10 +41,11 @@ pub use config::{ClientTls, Config, MEMBER_SLOTS_MAX, MemberAddresses};
 pub use data_dir::{
     InitialStore, bootstrap_log, clear_unused, create_log, create_log_from, has_log, running_pid,
 };
-pub use evidence_files::{evidence_file, stored_evidence};
-pub use keys::{PUBLIC_KEYS_FILE, make_keys, read_public_keys, write_public_keys};
+pub use data_layout::{PEERS_FILE, PUBLIC_KEYS_FILE};
+pub use data_privacy::{holds_only, make_data_private};
+pub use evidence_files::{EVIDENCE_BYTES_MAX, evidence_file, stored_evidence};
+pub use keys::{make_keys, read_public_keys, write_public_keys};
 pub use kv::{InitialMembers, KvRequest, KvSetup, KvStateMachine};
-pub use member_list_sync::PEERS_FILE;
 pub use node_handle::NodeHandle;
 pub use quorate_transport::certs::client_api::{ClientTlsFiles, ServerTlsFiles};
 pub use restore::{DataFolder, FolderReport};

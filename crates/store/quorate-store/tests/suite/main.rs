@@ -2,13 +2,17 @@
 
 mod auth;
 mod backups;
+mod closed_by_default;
 mod cluster_end_to_end;
 mod disasters;
 mod members;
 mod one_decision;
 mod open_file_limit;
+mod packaging;
 mod program;
+mod stored_data;
 mod traitors;
+mod users_files;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_quorate-store");
 
