@@ -7,6 +7,7 @@ returns a `Verdict`. A *trace* is a saved run, with one JSON object on each line
 from __future__ import annotations
 
 import contextlib
+import itertools
 import json
 import os
 import sys
@@ -27,6 +28,9 @@ if sys.version_info >= (3, 11):
     from typing import Unpack
 elif TYPE_CHECKING:
     from typing_extensions import Unpack
+
+#: The number of events of a history between two looks at the budget.
+_EVENTS_PER_CHUNK = 1_000
 
 #: A class, or the name of a protocol or scenario of the catalogue.
 Examined = type[Rounds] | type[Protocol] | str
@@ -184,15 +188,20 @@ def judge(
         ...        (1, "invoke", "read", None), (1, "ok", "read", None)]).violated
         ['linearizability']
     """
-    text = "".join(_event_as_line(number, event) for number, event in enumerate(history, 1))
     if "initial" in options and options["initial"] != "unknown":
         options["initial"] = json.dumps(options["initial"], default=_set_as_list)
     if isinstance(options.get("budget"), int | float):
         options["budget"] = f"{options['budget']}s"
-    encoded = json.dumps(options, default=str)
+    pending = _core.History(json.dumps(options, default=str))
+
+    # The events are read on this thread, since they may come from a cursor that belongs to it.
+    lines = (_event_as_line(number, event) for number, event in enumerate(history, 1))
+    while chunk := "".join(itertools.islice(lines, _EVENTS_PER_CHUNK)):
+        if not pending.add(chunk):
+            break
 
     try:
-        return Verdict(*supervise(lambda: _core.judge(text, encoded), _core.Engine(None)))
+        return Verdict(*supervise(pending.judge, _core.Engine(None)))
     except FileError as error:
         # The command reads a history from a file, but here it is an argument.
         raise QuestionError(str(error)) from None

@@ -26,6 +26,7 @@ mod failure;
 mod files;
 mod functions;
 mod grading;
+mod history;
 mod instants;
 mod problems;
 mod properties;
@@ -52,12 +53,11 @@ use quorate::ballot_certificate::{CertificateFile, Verified};
 use quorate::trace::Trace;
 use quorate::{Catalogue, CatalogueEntry, Question};
 use quorate_commands::{Interpreter, Noted};
-use quorate_terminal::command_error::CommandError;
 use quorate_terminal::command_error::exit;
 use quorate_terminal::executables::set_arguments;
 
 use crate::class::Class;
-use crate::failure::{Failure, exception};
+use crate::failure::Failure;
 
 /// Gives the program the class that its command names.
 struct Loader {
@@ -125,19 +125,6 @@ fn run_quorate_test(py: Python<'_>, arguments: Vec<OsString>) -> u8 {
     py.detach(|| number(quorate_test::main()))
 }
 
-/// Judges a history, and returns the report as text, JSON and SVG.
-#[pyfunction]
-fn judge(
-    py: Python<'_>,
-    history: &str,
-    options: &str,
-) -> PyResult<(String, String, Option<String>)> {
-    let options = serde_json::from_str(options).map_err(|why| CommandError::usage(why.to_string()));
-    let result = py.detach(|| quorate_test::judge(history, &options?));
-    let report = result.map_err(exception)?;
-    Ok((report.text, report.json.to_string(), report.svg))
-}
-
 #[pymodule]
 mod _core {
     #[pymodule_export]
@@ -151,5 +138,7 @@ mod _core {
     #[pymodule_export]
     use super::grading::{confine_process, is_homework_in_python, read_assignment, usable_cores};
     #[pymodule_export]
-    use super::{judge, run_quorate, run_quorate_test};
+    use super::history::History;
+    #[pymodule_export]
+    use super::{run_quorate, run_quorate_test};
 }

@@ -1,5 +1,6 @@
 """The command `quorate`, options, errors and interruption."""
 
+import itertools
 import json
 import os
 import shlex
@@ -139,8 +140,8 @@ def test_judge_names_the_event_that_is_wrong():
 
 
 def test_judge_keeps_its_budget_while_it_reads():
-    events = [(0, "invoke", "read", None), (0, "ok", "read", None)] * 5_000
-    assert "could not be read in time" in str(q.judge(events, budget=0))
+    endless = itertools.cycle([(0, "invoke", "read", None), (0, "ok", "read", None)])
+    assert "could not be read in time" in str(q.judge(endless, budget=0.01))
 
 
 def interrupt(line, waiting, write):

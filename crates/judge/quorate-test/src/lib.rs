@@ -4,16 +4,17 @@
 mod budget;
 #[cfg(unix)]
 mod drive;
+mod in_memory;
 mod judge;
 mod levels;
 
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use quorate_terminal::command_error::CommandError;
 use quorate_terminal::executables::{TEST, arguments};
 use quorate_terminal::help::{CommandExamples, DocsCommand, with_examples};
 
+pub use self::in_memory::{Judgement, PendingHistory};
 pub use self::judge::args::JudgeOptions;
 
 /// Test your own distributed system: its histories or its Maelstrom nodes
@@ -89,28 +90,6 @@ const SHORT_HELP_OPTIONS: &[&str] = &[
 
 fn program() -> clap::Command {
     with_examples(Cli::command(), EXAMPLES, |_, option| SHORT_HELP_OPTIONS.contains(&option))
-}
-
-/// The report of `judge`, in each of its forms.
-#[derive(Clone, Debug)]
-pub struct Judgement {
-    /// The report as text, without colours.
-    pub text: String,
-    /// The report as the JSON object that `--format json` prints.
-    pub json: serde_json::Value,
-    /// The picture of the first violation as SVG, if there is one.
-    pub svg: Option<String>,
-}
-
-/// Judges the text of a history without printing. The budget counts from this call.
-///
-/// # Errors
-/// If an option is invalid, or the text is no history.
-pub fn judge(history: &str, options: &JudgeOptions) -> Result<Judgement, CommandError> {
-    let mut report = judge::report::HistoryReport::default();
-    report
-        .add("history", judge::check(options, options.limits()?, "history", history.as_bytes()))?;
-    Ok(Judgement { text: report.text(false, false), json: report.json(), svg: report.svg() })
 }
 
 /// Runs the command line of this process, and returns its exit code.

@@ -2,6 +2,7 @@
 //! model.
 
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use clap::Args;
 use quorate_files::excerpt;
@@ -16,6 +17,9 @@ use quorate_terminal::text::{hint, quoted};
 use serde::Deserialize;
 
 use crate::{budget, levels};
+
+/// The time for one history, unless the command has a budget.
+const HISTORY_TIME: Duration = Duration::from_secs(60);
 
 /// The command-line options of `judge`, which checks recorded histories against a consistency
 /// model.
@@ -83,7 +87,7 @@ pub struct JudgeOptions {
     /// tokens]
     #[arg(long, value_name = "FORMAT")]
     format_in: Option<String>,
-    /// Time limit of the command [default: 60s]
+    /// Time limit of the command [default: 60s for each history]
     #[arg(long, value_name = "TIME")]
     budget: Option<String>,
     /// Memory limit of the command [default: 2G]
@@ -133,7 +137,17 @@ fn named<T: Copy>(
 impl JudgeOptions {
     /// Returns the limits of the whole command. Its time counts from now.
     pub(crate) fn limits(&self) -> Result<Limits, CommandError> {
-        budget::starting_now(self.budget.as_deref().or(Some("60s")), self.memory.as_deref())
+        let given = budget::starting_now(self.budget.as_deref(), self.memory.as_deref())?;
+        Ok(self.for_next_history(given))
+    }
+
+    /// Returns the limits of a history that is begun now. A budget is for the whole command.
+    /// Without one, each history has its own time, so that their number does not matter.
+    pub(crate) fn for_next_history(&self, limits: Limits) -> Limits {
+        match self.budget {
+            Some(_) => limits,
+            None => Limits { deadline: Instant::now().checked_add(HISTORY_TIME), ..limits },
+        }
     }
 
     /// Returns the query for one history.

@@ -1,7 +1,7 @@
 //! The command `quorate-test judge`: checks histories recorded from a real system.
 
 pub(crate) mod args;
-mod history_files;
+pub(crate) mod history_files;
 mod json;
 pub(crate) mod report;
 mod verify;
@@ -42,6 +42,7 @@ pub(crate) fn command(args: &JudgeArgs) -> Result<u8, CommandError> {
     let reproduce = Some(args.options.command(&args.files));
     let mut report = HistoryReport { reproduce, ..HistoryReport::default() };
     for (given, path) in args.files.iter().zip(paths) {
+        limits = args.options.for_next_history(limits);
         let (options, is_folder, file) =
             (args.options.clone(), given.is_dir(), path.display().to_string());
         let checked = guarded(limits, move || check_file(&options, limits, &path, is_folder));

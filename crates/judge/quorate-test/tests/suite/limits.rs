@@ -18,7 +18,9 @@ fn the_budget_ends_the_reading_also_for_a_caller_of_the_library() {
     );
 
     let options = serde_json::from_str(r#"{"budget": "0s"}"#).expect("these are options");
-    let judgement = quorate_test::judge(&history, &options).expect("it is a history");
+    let mut pending = quorate_test::PendingHistory::new(options).expect("they are valid");
+    assert!(!pending.add(&history));
+    let judgement = pending.judge().expect("it is a history");
     assert_eq!(judgement.json["verdict"], "inconclusive");
     assert!(judgement.text.contains("could not be read in time"), "{}", judgement.text);
 }
