@@ -1,7 +1,7 @@
 //! The errors of puts with versions, beside a search over the rule of MIT's course 6.5840.
 
 use quorate_seeds::seeds;
-use quorate_test::{JudgeOptions, judge};
+use quorate_test::{JudgeOptions, PendingHistory};
 use serde_json::json;
 
 use crate::program::{temp_folder, write_file};
@@ -81,8 +81,9 @@ fn the_verdicts_are_those_of_trying_every_order() {
             end: 4 * at + 1 + 4 * random.u64(..2),
         };
         let records: Vec<Record> = (0..4).map(record).collect();
-        let judgement =
-            judge(&history(&records), &JudgeOptions::default()).expect("it is a history");
+        let mut pending = PendingHistory::new(JudgeOptions::default()).expect("they are valid");
+        assert!(pending.add(&history(&records)));
+        let judgement = pending.judge().expect("it is a history");
         match (judgement.json["verdict"].as_str(), has_order(&records, (0, 0))) {
             (Some("holds"), true) => holding += 1,
             (Some("violated"), false) => violated += 1,
