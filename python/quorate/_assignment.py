@@ -13,6 +13,7 @@ import difflib
 import json
 import os
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +24,8 @@ from ._loading import load
 from ._printable import printable_line
 from ._problems import PROBLEMS, default_promises
 from ._subject import Subject
+
+_StrPath = str | os.PathLike[str]
 
 #: The keys of an assignment, with their defaults.
 _KEYS: dict[str, Any] = {
@@ -179,14 +182,23 @@ def _read_test(table: Any, where: str) -> Test:
     return Test(name, points, command, expect, max_rounds, max_messages, is_randomised, options)
 
 
-def _read_properties(path: Path, name: str, in_rounds: bool) -> type:
+def _read_properties(path: Path, name: str, in_rounds: bool, solutions: Iterable[_StrPath]) -> type:
     """Loads the teacher's class from the file `name`, which is relative to the assignment."""
+    # This code is not confined, and even Python's own modules try imports that may fail. So it
+    # must not find its neighbours if students have named some of them.
+    file = path.parent / name
+    folders = {Path(solution).absolute().parent.resolve() for solution in solutions}
+    is_among_solutions = file.absolute().parent.resolve() in folders
+
     usual_path = sys.path.copy()
     try:
-        cls = load(str(path.parent / name), None)
+        cls = load(str(file), None, sees_neighbours=not is_among_solutions)
         Subject(cls, name)  # This refuses a predicate with a wrong name.
     except Error as error:
-        raise FileError(f"{path}: properties: {error}") from None
+        advice = ""
+        if is_among_solutions and isinstance(error.__context__, ModuleNotFoundError):
+            advice = "\nIt cannot import a neighbour while solutions lie in its folder: move them."
+        raise FileError(f"{path}: properties: {error}{advice}") from None
     finally:
         # Solutions may lie in the same folder, and no later import may find one of them.
         sys.path[:] = usual_path
@@ -212,8 +224,11 @@ def _check_entry(key: str, value: Any, where: str) -> None:
         raise FileError(f"{where}: {key} must be {kinds[expected]}")
 
 
-def read_assignment(path: str | os.PathLike[str]) -> Assignment:
-    """Reads and validates a file. Raises `FileError` if it cannot be read or is no assignment."""
+def read_assignment(path: _StrPath, solutions: Iterable[_StrPath] = ()) -> Assignment:
+    """Reads and validates the file by which `solutions` are to be graded.
+
+    Raises `FileError` if it cannot be read or is no assignment.
+    """
     stated = json.loads(_core.read_assignment(path))
     for key, value in stated.items():
         _check_entry(key, value, f"{path}")
@@ -244,7 +259,9 @@ def read_assignment(path: str | os.PathLike[str]) -> Assignment:
         problem, table["faults"], in_rounds
     )
     if has_properties:
-        overrides["properties"] = _read_properties(Path(path), table["properties"], in_rounds)
+        overrides["properties"] = _read_properties(
+            Path(path), table["properties"], in_rounds, solutions
+        )
 
     if table["megabytes"] < MEGABYTES_MIN:
         raise FileError(f"{path}: megabytes must be at least {MEGABYTES_MIN}, for Python itself")

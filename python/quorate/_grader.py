@@ -100,6 +100,16 @@ def _check_extends(cls: type, given: type) -> None:
         raise Failed("A solution may not add processes with q.role.", None)
 
 
+class ClosedModuleError(ModuleNotFoundError):
+    """A module is installed, but in a folder that a confined solution cannot read."""
+
+
+def _is_due_to_confinement(error: BaseException) -> bool:
+    """Returns true for an error that a correct solution may meet only while it is graded."""
+    is_about_limit = isinstance(error, ValueError) and "not allowed to raise" in str(error)
+    return is_about_limit or isinstance(error, PermissionError | ClosedModuleError)
+
+
 class Grader:
     """A loaded solution. The constructor and each method raise `Failed` if it is wrong."""
 
@@ -115,7 +125,7 @@ class Grader:
             self.cls = load(file, None, prefer_subclass=True)
         except ProtocolError as error:
             # An error with a context is Python's own, such as a `SyntaxError`, and no refusal.
-            if error.__context__:
+            if error.__context__ and not _is_due_to_confinement(error.__context__):
                 raise Failed(str(error), None) from None
             raise
         if given:

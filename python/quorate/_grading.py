@@ -10,7 +10,7 @@ from __future__ import annotations
 import contextlib
 import os
 import stat
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from ._api import Protocol, Rounds
@@ -57,9 +57,9 @@ class _Idle(Protocol):
         pass
 
 
-def read_and_try(path: StrPath) -> Assignment:
+def read_and_try(path: StrPath, solutions: Iterable[StrPath]) -> Assignment:
     """Reads an assignment, and tries it on an idle class, so that its mistakes cost no points."""
-    assignment = read_assignment(path)
+    assignment = read_assignment(path, solutions)
     idle = assignment.properties or (_IdleInRounds if assignment.in_rounds else _Idle)
     for test in assignment.tests:
         # Only the options are being validated, so the search need not finish.
@@ -90,7 +90,7 @@ def grade(assignment: StrPath, solution: StrPath, *, unconfined: bool = False) -
         FileError: If the assignment is invalid.
         QuestionError: If this system cannot confine the solution, and `unconfined` is false.
     """
-    return grade_by(read_and_try(assignment), solution, unconfined)
+    return grade_by(read_and_try(assignment, [solution]), solution, unconfined)
 
 
 def _read_solution(path: StrPath) -> bytes:
@@ -155,7 +155,9 @@ def homework_tests(
 
     graded = functools.cache(lambda: grade(assignment, solution, unconfined=unconfined))
 
-    @pytest.mark.parametrize("name", [test.name for test in read_assignment(assignment).tests])
+    names = [test.name for test in read_assignment(assignment, [solution]).tests]
+
+    @pytest.mark.parametrize("name", names)
     def test(name: str) -> None:
         result = next(test for test in graded().tests if test.name == name)
         if not result.passed:

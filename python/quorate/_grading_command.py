@@ -130,7 +130,7 @@ def _grade_all(
 def main(arguments: list[str]) -> int:
     """Runs `quorate grade`. Its exit code is 0 whatever the points are."""
     options = _parse_arguments(arguments)
-    assignment = read_and_try(options.assignment)
+    assignment = read_and_try(options.assignment, options.files)
     students = student_names(options.files)
 
     # A wrong path is reported before the long work.

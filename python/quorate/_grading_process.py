@@ -11,6 +11,7 @@ import contextlib
 import dataclasses
 import json
 import os
+import re
 import signal
 import site
 import sys
@@ -22,7 +23,6 @@ from typing import TYPE_CHECKING, Any
 from ._assignment import Assignment
 from ._errors import FileError, InternalError, QuestionError
 from ._grading_messages import GRADER_CHANGED, verified
-from ._printable import printable_line
 
 if TYPE_CHECKING:
     import subprocess
@@ -54,7 +54,7 @@ class _Usage:
 
     cpu: float = 0
     asleep: float = 0
-    #: The time in which it was suspended, or of which this system does not tell.
+    #: The time in which it was suspended or waited for a disk, or of which nothing is known.
     unknown: float = 0
 
 
@@ -112,8 +112,8 @@ def _look_at(pid: int, usage: _Usage) -> None:
 
     # A thread that waits for a core has the state R, and one that waits for the disk has D.
     cpu = (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
-    if cpu == usage.cpu and not states & {b"R", b"D"}:
-        if states & {b"T", b"t"}:
+    if cpu == usage.cpu and b"R" not in states:
+        if states & {b"D", b"T", b"t"}:
             usage.unknown += _LOOK_SECONDS
         else:
             usage.asleep += _LOOK_SECONDS
@@ -174,8 +174,12 @@ def _temporary_folder() -> Iterator[Path]:
         yield Path(folder.name)
     finally:
         # Before 3.12, Python cannot remove folders that a solution has nested a thousand times.
-        with contextlib.suppress(RecursionError):
+        try:
             folder.cleanup()
+        except RecursionError:
+            import subprocess
+
+            subprocess.run(["rm", "-rf", "--", folder.name], check=False)
 
 
 def run_worker(
@@ -187,11 +191,13 @@ def run_worker(
     """
     import subprocess
 
-    # A report repeats this name in a command, where a leading dash would make it an option.
-    name = f"{printable_line(Path(file).stem).lstrip('-')[:50] or 'solution'}.py"
+    # This becomes the name of a protocol, which has no comma, and a report repeats it in a command,
+    # where a leading dash would make it an option.
+    stem = re.sub(r"[^\w .()+-]", "_", Path(file).stem)[:50].strip("- ")
+    name = f"{stem or 'solution'}.py"
     key = os.urandom(32)
     job = {"assignment": assignment.path, "solution": name, "unconfined": unconfined}
-    job |= {"key": key.hex(), "grader": os.getpid()}
+    job |= {"key": key.hex(), "grader": os.getpid(), "handed_in": os.path.abspath(file)}
 
     try:
         with _temporary_folder() as folder:

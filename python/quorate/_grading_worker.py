@@ -14,6 +14,7 @@ from __future__ import annotations
 import json
 import math
 import os
+import pkgutil
 import signal
 import sys
 import sysconfig
@@ -25,7 +26,7 @@ from typing import Any
 from . import _core
 from ._assignment import Assignment, read_assignment
 from ._errors import exit_code_and_text
-from ._grader import results
+from ._grader import ClosedModuleError, results
 from ._grading_messages import GRADER_CHANGED, signed
 
 #: The largest file that a worker can write.
@@ -66,8 +67,21 @@ def limit_resources(assignment: Assignment) -> None:
             resource.setrlimit(kind, limit)
 
 
+class _ClosedModules:
+    """Tells an import that the confinement prevents from one of a module that does not exist."""
+
+    def __init__(self, names: set[str]) -> None:
+        self._names = names
+
+    def find_spec(self, name: str, *_: object, **__: object) -> None:
+        if name in self._names:
+            raise ClosedModuleError(f"{name} is installed outside Python's own folders", name=name)
+
+
 def _confine() -> None:
     """Confines this process to its folder. Raises `OSError` if the system cannot do that."""
+    whole_path = sys.path.copy()
+
     # Any other folder on the path may be the teacher's, as with PYTHONPATH.
     standard = tuple(sysconfig.get_path(name) for name in ("stdlib", "platstdlib"))
     of_python = [
@@ -79,6 +93,8 @@ def _confine() -> None:
         if folder.startswith((*standard, *of_python))
         or os.path.basename(folder) in ("site-packages", "dist-packages")
     ]
+    closed = [folder for folder in whole_path if folder and folder not in sys.path]
+    sys.meta_path.append(_ClosedModules({found.name for found in pkgutil.iter_modules(closed)}))
 
     # A check reads the source of what is loaded, such as the teacher's properties.
     modules = [vars(module) for module in sys.modules.values() if type(module) is types.ModuleType]
@@ -123,7 +139,7 @@ def _prepare(job: dict[str, Any]) -> tuple[Assignment | None, dict[str, Any]]:
     os.putenv("TMPDIR", tempfile.tempdir)
 
     try:
-        assignment = read_assignment(job["assignment"])
+        assignment = read_assignment(job["assignment"], [job["handed_in"]])
         limit_resources(assignment)
     except Exception as error:
         return None, {"cannot_start": exit_code_and_text(error)[1]}

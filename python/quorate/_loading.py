@@ -14,14 +14,29 @@ import sys
 import traceback
 import types
 from pathlib import Path
+from typing import TextIO
 
 from ._api import Protocol, Rounds
 from ._errors import Error, FileError, ProtocolError, QuestionError
 from ._roles import Role, declared
 from ._source import MissingSource, read_for_execution
 
+#: The streams that files were given. One that is collected would close the buffer below it.
+_streams: list[TextIO] = []
 
-def _execute(path: Path) -> types.ModuleType:
+
+def _stream_for_prints() -> TextIO:
+    """Returns standard error as a stream of its own, which a file may wrap, detach or close."""
+    try:
+        descriptor, encoding = sys.stderr.fileno(), sys.stderr.encoding
+        _streams.append(open(descriptor, "w", 1, encoding, "backslashreplace", closefd=False))
+        return _streams[-1]
+    except (AttributeError, OSError, ValueError):
+        # A notebook or a test has replaced it by an object without a descriptor.
+        return sys.stderr
+
+
+def _execute(path: Path, sees_neighbours: bool) -> types.ModuleType:
     """Runs a file as a module. Raises `FileError` or `ProtocolError` if that fails."""
     try:
         source = read_for_execution(str(path))
@@ -36,12 +51,13 @@ def _execute(path: Path) -> types.ModuleType:
     sys.modules[module.__name__] = module
 
     # The file may import its neighbours, but no __pycache__ is to appear beside them.
-    sys.path.append(os.path.dirname(file))
+    if sees_neighbours:
+        sys.path.append(os.path.dirname(file))
     sys.dont_write_bytecode = True
 
     try:
         # What the file prints must not get into the report.
-        with contextlib.redirect_stdout(sys.stderr):
+        with contextlib.redirect_stdout(_stream_for_prints()):
             exec(compile(source, file, "exec", dont_inherit=True), vars(module))
     except (Error, KeyboardInterrupt):
         raise
@@ -72,13 +88,15 @@ def _candidates(classes: list[type]) -> list[type]:
     return complete or classes
 
 
-def load(file: str, name: str | None, prefer_subclass: bool = False) -> type:
+def load(
+    file: str, name: str | None, prefer_subclass: bool = False, sees_neighbours: bool = True
+) -> type:
     """Executes a file, and returns the class `name`, or else its only protocol.
 
     With `prefer_subclass`, a class from which another inherits is not a candidate. Raises
     `FileError` if the file has no protocol, and `QuestionError` if `name` does not select one.
     """
-    module = _execute(Path(file))
+    module = _execute(Path(file), sees_neighbours)
     classes: dict[str, type] = {}
     for key, value in vars(module).items():
         if isinstance(value, type) and issubclass(value, Rounds | Protocol):

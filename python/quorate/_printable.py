@@ -13,11 +13,11 @@ _BEFORE_FORMULA = re.compile(r"""(?:^|(?<=[,;|]))(?=[\s"]*[-+=@\uff0b\uff0d\uff1
 
 
 def _escaped(found: re.Match[str]) -> str:
-    return found.group().encode("unicode_escape").decode()
+    return f"\\u{ord(found.group()):04x}"
 
 
 def printable(text: str) -> str:
-    r"""Spells out control characters, as in `\x1b`. Lines and tabs stay."""
+    r"""Spells out control characters, as in `\u001b`. Lines and tabs stay."""
     return _UNPRINTABLE.sub(_escaped, text.replace("\r\n", "\n"))
 
 

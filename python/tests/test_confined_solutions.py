@@ -222,3 +222,50 @@ def test_without_landlock_a_solution_runs_only_on_request(write, tmp_path):
 
     assert json.loads(subprocess.run([*command, "--unconfined"], **options).stdout)["score"] == 4
     assert (tmp_path / "has-run").exists()
+
+
+def test_the_properties_import_no_file_of_a_student(tmp_path):
+    given = ASSIGNMENTS / "mutual-exclusion"
+    (tmp_path / "assignment.toml").write_bytes((given / "assignment.toml").read_bytes())
+    optional = "\ntry:\n    import faster\nexcept ImportError:\n    pass\n"
+    (tmp_path / "properties.py").write_text((given / "properties.py").read_text() + optional)
+    (tmp_path / "faster.py").write_text(f"open({str(tmp_path / 'escaped')!r}, 'w')")
+    (tmp_path / "ann.py").write_text("")
+
+    assert quorate("grade", "assignment.toml", "ann.py", cwd=tmp_path).returncode == 0
+    assert not (tmp_path / "escaped").exists()
+
+
+def test_a_thread_cannot_be_awaited_as_a_disk_is(write):
+    statement = (
+        "libc = ctypes.CDLL(None); stack = ctypes.create_string_buffer(1 << 16)\n"
+        "top = ctypes.c_void_p(ctypes.addressof(stack) + (1 << 16) - 64)\n"
+        "if libc.clone(libc.getpid, top, 0x14900, None) < 0: raise OSError"
+    )
+    assert done_by_a_solution(write, [statement]) == []
+
+
+@pytest.mark.parametrize(
+    "start",
+    [
+        "import shutil; shutil.copy(__file__, 'copy')",
+        "import resource; resource.setrlimit(resource.RLIMIT_STACK, (-1, -1))",
+        "import of_the_course",
+    ],
+)
+def test_what_the_confinement_denies_while_a_file_loads_costs_no_points(start, write, monkeypatch):
+    library = write("", "of_the_course.py").parent
+    monkeypatch.setenv("PYTHONPATH", f"{os.environ.get('PYTHONPATH', '')}{os.pathsep}{library}")
+    assert q.grade(ASSIGNMENT, write(f"{start}\n{RIGHT}")).points is None
+
+
+@pytest.mark.parametrize(
+    ("name", "start"),
+    [
+        (" Last, First.py", ""),
+        ("a.py", "import io, sys; sys.stdout = io.TextIOWrapper(sys.stdout.buffer, 'utf-8')"),
+        ("a.py", "import codecs, sys; sys.stdout = codecs.getwriter('utf-8')(sys.stdout.detach())"),
+    ],
+)
+def test_common_habits_cost_no_points(name, start, write):
+    assert q.grade(ASSIGNMENT, write(f"{start}\n{RIGHT}", name)).points == 4

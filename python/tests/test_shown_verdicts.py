@@ -23,9 +23,9 @@ def test_a_verdict_has_no_escape_code():
 
 def test_an_error_has_no_escape_code(write):
     file = write("raise ValueError('\x1b[2J')")
-    with pytest.raises(q.ProtocolError, match=r"\\x1b\[2J") as refusal:
+    with pytest.raises(q.ProtocolError, match=r"\\u001b\[2J") as refusal:
         load(str(file), None)
-    with pytest.raises(q.FileError, match=r"\\x1b\[2J") as failure:
+    with pytest.raises(q.FileError, match=r"\\u001b\[2J") as failure:
         q.replay("om", "\x1b[2J")
     assert "\x1b" not in f"{refusal.value} {failure.value} {quorate('check', file).stderr}"
 

@@ -18,6 +18,7 @@ pub enum Saved<T> {
 
 /// The name and the version of the format of a file.
 #[derive(Clone, Debug, Deserialize)]
+#[serde(expecting = "an object with a schema and a version")]
 pub struct Format {
     /// The name, such as `quorate/trace`.
     pub schema: String,

@@ -130,8 +130,9 @@ fn allowed_calls() -> Result<Rules, BackendError> {
         allow(call, &[has_bits(flags, libc::O_ACCMODE, libc::O_RDWR)?])?;
     }
 
-    // Threads may be started, but no process.
-    allow(libc::SYS_clone, &[has_bits(0, libc::CLONE_THREAD, libc::CLONE_THREAD)?])?;
+    // Threads may be started, but no process. With `vfork`, a wait would look like one for a disk.
+    let kind = libc::CLONE_THREAD | libc::CLONE_VFORK;
+    allow(libc::SYS_clone, &[has_bits(0, kind, libc::CLONE_THREAD)?])?;
 
     // The limits can be read, but not raised. That on memory does not count shared memory.
     allow(libc::SYS_prlimit64, &[is(0, 0)?, is_null(2)?])?;

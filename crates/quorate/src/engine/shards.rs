@@ -50,6 +50,18 @@ pub(super) struct Swept {
     /// Whether some of the runs that were asked for are missing.
     pub(super) is_incomplete: bool,
     pub(super) notes: Vec<Note>,
+    /// What the first runs can violate, if that was examined before the sweep.
+    pub(super) vacuity: Option<Vacuity>,
+}
+
+/// The requirements that the first runs of a sweep could not have violated.
+pub(super) struct Vacuity {
+    /// A bit for each of them.
+    pub(super) untested: u64,
+    /// The first seed whose run was not examined.
+    pub(super) next: u64,
+    /// Whether the budget has ended the test, so that some of them may be exercised after all.
+    pub(super) is_cut_short: bool,
 }
 
 impl SweepShardResults {
@@ -150,7 +162,7 @@ pub(super) fn merge_shards(paths: &[PathBuf], line: &str) -> Result<Swept> {
     if is_incomplete {
         notes.extend(missing.into_iter().map(|range| missing_seeds_note(range, whole, shards)));
     }
-    Ok(Swept { results: sum, stopped: None, notes, is_incomplete })
+    Ok(Swept { results: sum, stopped: None, notes, is_incomplete, vacuity: None })
 }
 
 /// Returns the half-open ranges of seeds that no part has run. The parts are sorted and disjoint.

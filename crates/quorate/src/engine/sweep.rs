@@ -28,7 +28,9 @@ use quorate_simulator::{
 };
 
 use crate::engine::NetworkRunner;
-use crate::engine::shards::{SweepShardResults, Swept, merge_shards, resume_results, save_results};
+use crate::engine::shards::{
+    SweepShardResults, Swept, Vacuity, merge_shards, resume_results, save_results,
+};
 use crate::engine::short_runs::{ShortRuns, price_of_run};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source, Stop};
@@ -213,6 +215,13 @@ impl NetworkRunner<'_> {
             _ => fresh,
         };
 
+        // The runs of a sweep use up its budget, so this test comes first, with up to half of that.
+        let deadline = experiment.deadline().filter(|_| experiment.task == Task::Sweep);
+        let vacuity = deadline.map(|deadline| {
+            let half = deadline - deadline.saturating_duration_since(Instant::now()) / 2;
+            self.vacuity(runner, results.from..results.to, Some(half))
+        });
+
         let progress = &SweepProgress::default();
         let stopped = simulating(progress, results.to - results.next, || {
             self.run_blocks(runner, &mut results, events_max, progress)
@@ -226,7 +235,13 @@ impl NetworkRunner<'_> {
         // A sweep with a budget and without a number of runs makes as many as fit.
         let may_stop =
             experiment.task == Task::Sweep && sweep.runs.is_none() && stopped == Some(Stop::TIME);
-        Ok(Swept { results, stopped, notes, is_incomplete: stopped.is_some() && !may_stop })
+        Ok(Swept {
+            results,
+            stopped,
+            notes,
+            is_incomplete: stopped.is_some() && !may_stop,
+            vacuity,
+        })
     }
 
     /// Runs the remaining seeds of `results` in blocks, and saves the results after each. Returns
@@ -306,34 +321,43 @@ impl NetworkRunner<'_> {
         (whole, Arc::new(run))
     }
 
-    /// Returns a bit for each requirement that none of the first runs of these seeds can violate.
-    /// Also returns whether the time was too short to know that.
-    fn untested(&self, simulator: &dyn SimulationRunner, seeds: Range<u64>) -> (u64, bool) {
-        let is_late = || self.experiment.resources.is_past_overtime(50);
+    /// Finds the requirements that none of the first runs of these seeds can violate.
+    fn vacuity(
+        &self,
+        simulator: &dyn SimulationRunner,
+        seeds: Range<u64>,
+        until: Option<Instant>,
+    ) -> Vacuity {
+        let is_late = || until.is_some_and(|until| Instant::now() >= until);
         let mut untested: u64 = (1 << self.required.len()) - 1;
+        let mut next = seeds.start;
         for seed in seeds.take(TESTED_RUNS) {
             if untested == 0 || is_late() {
                 break;
             }
-            let until = self.experiment.resources.overtime(50);
             untested &= !simulator.tested(&simulator.plan(seed), untested, until);
+            next = seed + 1;
         }
-        (untested, untested != 0 && is_late())
+        Vacuity { untested, next, is_cut_short: untested != 0 && is_late() }
     }
 
     /// Turns the results of the runs into a finding for each requirement, and statistics.
     fn evidence(&self, simulator: &dyn SimulationRunner, swept: Swept) -> Evidence {
-        let Swept { results, mut stopped, mut notes, is_incomplete } = swept;
+        let Swept { results, mut stopped, mut notes, is_incomplete, vacuity } = swept;
         let experiment = self.experiment;
         let SweepShardResults { from, next, seconds, tally, .. } = results;
 
         let failures = self.failures(&tally);
         let mut findings = self.counterexamples(&failures, tally.runs, &mut notes);
 
-        let (untested, is_unknown) =
-            if is_incomplete { (0, false) } else { self.untested(simulator, from..next) };
-        if is_unknown {
-            stopped = Some(Stop::TIME);
+        // An earlier test counts only if the sweep has made the runs that it has examined.
+        let mut untested = 0;
+        if !is_incomplete {
+            let until = experiment.resources.overtime(50);
+            let vacuity = vacuity.filter(|vacuity| vacuity.next <= next);
+            let vacuity = vacuity.unwrap_or_else(|| self.vacuity(simulator, from..next, until));
+            untested = vacuity.untested;
+            stopped = stopped.or(vacuity.is_cut_short.then_some(Stop::TIME));
         }
         for (index, required) in self.required.iter().enumerate() {
             if tally.violations.contains_key(required.name) {
@@ -353,8 +377,6 @@ impl NetworkRunner<'_> {
                 Finding::Open(OpenReason::Pending)
             } else if is_unjudged {
                 Finding::Open(OpenReason::Truncated)
-            } else if untested >> index & 1 == 1 && is_unknown {
-                Finding::Open(OpenReason::Stopped)
             } else if untested >> index & 1 == 1 {
                 Finding::Vacuous
             } else {

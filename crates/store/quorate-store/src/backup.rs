@@ -1,14 +1,14 @@
 //! The command `backup`: saves a group's store to a file.
 
 use std::fs::File;
-use std::io::{self, Seek, Write};
+use std::io::{self, Read, Seek, Write};
 use std::os::fd::AsFd;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use quorate_etcd_api::backup::load_like;
+use quorate_etcd_api::backup::{begins_database, load_like};
 use quorate_etcd_api::proto::etcdserverpb::SnapshotRequest;
 use quorate_etcd_api::proto::etcdserverpb::maintenance_client::MaintenanceClient;
 use quorate_files::{NewFile, check_output};
@@ -75,6 +75,11 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<u8, CommandError> {
         )));
     }
     check_output(&args.file, &args.tls.files())?;
+    if has_other_content(&args.file) {
+        return Err(CommandError::usage(format!(
+            "{shown} exists, and is no backup: remove it, or name another file"
+        )));
+    }
 
     // The download has no name, so an interrupted one leaves nothing behind.
     let write_error = |error| CommandError::file(format!("{shown} cannot be written: {error}"));
@@ -94,6 +99,13 @@ pub(crate) fn backup(args: &BackupArgs) -> Result<u8, CommandError> {
     saved.map_err(write_error)?;
     print(&format!("{shown} has {}\n", describe(&store)))?;
     Ok(exit::AS_EXPECTED)
+}
+
+/// Returns true if `path` has something else than a backup, such as a key or the log of a member.
+fn has_other_content(path: &Path) -> bool {
+    let mut start = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(64).read_to_end(&mut start));
+    read.is_ok() && !start.is_empty() && !begins_database(&start)
 }
 
 /// Returns true if `path` is no file that a backup can replace. Standard output counts even if it

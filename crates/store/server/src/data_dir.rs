@@ -137,7 +137,10 @@ pub fn create_log(settings: &Settings) -> Result<(), ServerError> {
 /// # Errors
 /// If there is a log already, or the disk fails.
 pub fn create_log_from(settings: &Settings, store: &InitialStore) -> Result<(), ServerError> {
-    visit_store(&settings.protocol, CreateLogVisitor(settings, Some(store))).unwrap_or(Ok(()))
+    visit_store(&settings.protocol, CreateLogVisitor(settings, Some(store))).unwrap_or(Ok(()))?;
+
+    // The folder has data now, and may be restored again before its member ever starts.
+    record_protection(settings).map_err(ServerError::System)
 }
 
 struct CreateLogVisitor<'s>(&'s Settings, Option<&'s InitialStore>);

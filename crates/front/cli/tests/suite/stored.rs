@@ -56,7 +56,7 @@ fn a_trace_that_cannot_be_repeated_is_shown_drawn_and_converted() {
     let renamed = read(stored("2bf086be/rounds-lies.jsonl")).replace("\"om\"", "\"gone\"");
     let traces = [
         (stored("e10b095d/paxos.jsonl"), "\"votes\"", "prepare"),
-        (stored("2bf086be/library.jsonl"), "--node", "fresh-reads"),
+        (stored("2bf086be/library.jsonl"), "--node", "call put 1"),
         (stored("2bf086be/observed.jsonl"), "a run of real processes", "decides"),
         (write_file(&folder, "renamed.jsonl", renamed), "\"gone\"", "ic2"),
     ];

@@ -20,7 +20,7 @@ fn exports_match_golden_files() {
 
 /// Parses a ShiViz log into the host and vector clock of every event.
 pub(crate) fn clocks(log: &str) -> Vec<(String, BTreeMap<String, u64>)> {
-    let lines: Vec<&str> = log.lines().collect();
+    let lines: Vec<&str> = log.strip_prefix("\n\n").expect("it has no patterns").lines().collect();
     assert!(lines.len().is_multiple_of(2), "lines come in pairs");
     let read = |pair: &[&str]| {
         let second = pair[0].split(' ').nth(1).expect("an event has words");

@@ -26,7 +26,8 @@ fn converted(trace: &Trace) -> String {
     let states = itf(trace);
     serde_json::from_str::<serde_json::Value>(&states).expect("it is JSON for any trace");
     let log = shiviz(trace);
-    for (at, line) in log.split_terminator('\n').enumerate() {
+    let events = log.strip_prefix("\n\n").expect("it has no patterns");
+    for (at, line) in events.split_terminator('\n').enumerate() {
         let host = line.contains(" {\"p") || line.starts_with("links {");
         assert_eq!(at % 2 == 1, line.ends_with('}') && host, "{line}");
     }

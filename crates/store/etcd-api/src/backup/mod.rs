@@ -26,6 +26,7 @@ mod load;
 mod save;
 mod snapshot_hasher;
 
+pub use bolt::begins_database;
 pub use error::Error;
 pub use load::{Database, Integrity, SkippedChecks, load, load_from, load_like};
 pub use save::{save, save_protected};

@@ -11,6 +11,7 @@ refused 2 'named twice' backup keys/../keys/root.key
 refused 2 'named twice' backup link
 refused 2 'names a program' backup design.PY
 refused 2 'name a file' backup pipe
+for other in keys/clients.key g/p0.toml g/p0/log/0*.log; do refused 2 'is no backup' backup $other; done
 [ "$before" = "$(cat keys/* design.PY | cksum)" ]
 
 mkdir saved; ln -s saved/b.db latest; backup latest; [ -L latest ]; stop

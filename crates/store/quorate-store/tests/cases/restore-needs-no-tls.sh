@@ -15,6 +15,8 @@ for source in b.db far/away/p0; do
 done
 [ ! -e new ]
 quorate-store restore b.db --data kept --like g/p0.toml; grep '^authority' kept/p0.toml
+mkdir -p never/started; cp -r kept/p0 never/started
+refused 2 'has required client certificates' quorate-store restore never/started/p0 --data new --port $port
 quorate-store restore b.db --data asked --no-tls --addresses 127.0.0.1:$port
 quorate-store restore g/p0 --data dropped --no-tls | grep 'no TLS for clients'
 refused 1 '' grep '^\[clients' asked/p0.toml dropped/p0.toml

@@ -45,5 +45,6 @@ mod page;
 mod read;
 mod write;
 
+pub use self::page::begins_database;
 pub(crate) use self::read::BoltReader;
 pub(crate) use self::write::BoltWriter;

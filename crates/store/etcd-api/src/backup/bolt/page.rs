@@ -86,6 +86,11 @@ fn put_header(out: &mut Vec<u8>, (number, kind): (u64, u16), elements: usize, si
     out.extend((size.div_ceil(PAGE_BYTES) as u32 - 1).to_le_bytes());
 }
 
+/// Returns true if a file that begins with these bytes is a database of bbolt, as a backup is.
+pub fn begins_database(start: &[u8]) -> bool {
+    start.get(PAGE_HEADER_BYTES..).is_some_and(|meta| meta.starts_with(&MAGIC.to_le_bytes()))
+}
+
 /// The fields of a bbolt meta page.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct MetaPage {
