@@ -9,6 +9,7 @@ A *subject* is a user's class that has been read and validated (`_subject.py`).
 
 from __future__ import annotations
 
+import atexit
 import dataclasses
 import json
 import os
@@ -57,6 +58,20 @@ def _cancel_handlers() -> Place | None:
                 ctypes.c_ulong(thread), ctypes.py_object(Cancelled)
             )
     return place
+
+
+@atexit.register
+def _end_abandoned_handlers() -> None:
+    """Waits a moment for handlers that were given up.
+
+    A Python that shuts down ends each thread that wants its lock, and that aborts the process if
+    the thread has come from Rust.
+    """
+    for _ in range(100):
+        if not any(map(_is_in_handler, sys._current_frames().values())):
+            return
+        _cancel_handlers()
+        time.sleep(0.01)
 
 
 def refuse_endless(why: str) -> None:

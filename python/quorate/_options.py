@@ -284,7 +284,7 @@ class JudgeOptions(TypedDict, total=False):
     format_in: str
     #: A time limit, in seconds or as text such as `"5m"`. The default is 60 seconds.
     budget: float | str
-    #: A memory limit, such as `"8G"`. The default is 2 GiB.
-    memory: str
+    #: A memory limit, in bytes or as text such as `"8G"`. The default is 2 GiB.
+    memory: int | str
     #: Whether the report shows an order of the operations that explains the history.
     explain: bool

@@ -30,7 +30,7 @@ elif TYPE_CHECKING:
     from typing_extensions import Unpack
 
 #: The number of events of a history between two looks at the budget.
-_EVENTS_PER_CHUNK = 1_000
+_EVENTS_PER_CHUNK = 100
 
 #: A class, or the name of a protocol or scenario of the catalogue.
 Examined = type[Rounds] | type[Protocol] | str
@@ -192,6 +192,8 @@ def judge(
         options["initial"] = json.dumps(options["initial"], default=_set_as_list)
     if isinstance(options.get("budget"), int | float):
         options["budget"] = f"{options['budget']}s"
+    if "memory" in options:
+        options["memory"] = str(options["memory"])
     pending = _core.History(json.dumps(options, default=str))
 
     # The events are read on this thread, since they may come from a cursor that belongs to it.

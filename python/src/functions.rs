@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use pyo3::prelude::*;
+use quorate::internal::Resources;
 use quorate::question::{KEYS, Key, Keyword};
 use quorate::trace::Trace;
 use quorate::trace::text::hint;
@@ -109,7 +110,8 @@ impl Engine {
         keywords: &str,
         output: Output,
     ) -> PyResult<Forms> {
-        let question = read(&self.catalogue, method, name, keywords).map_err(exception)?;
+        let mut question = read(&self.catalogue, method, name, keywords).map_err(exception)?;
+        let resources = question.start();
         check_files(&question, &output.args(), &[]).map_err(exception)?;
         py.detach(|| {
             let (verdict, notes) = match &self.class {
@@ -119,13 +121,14 @@ impl Engine {
                     Vec::new(),
                 ),
             };
-            self.show(&verdict, notes, &output).map_err(exception)
+            self.show(&verdict, notes, &output, &resources).map_err(exception)
         })
     }
 
     /// Repeats the run of a trace.
     fn replay(&self, py: Python<'_>, path: PathBuf, output: Output) -> PyResult<Forms> {
         check_outputs(&output.args(), &[&path]).map_err(exception)?;
+        let resources = Question::default().start();
         let trace = read_trace(&path).map_err(exception)?;
         py.detach(|| {
             let result = match &self.class {
@@ -135,7 +138,9 @@ impl Engine {
                 }),
             };
             match result {
-                Ok((verdict, notes)) => self.show(&verdict, notes, &output).map_err(exception),
+                Ok((verdict, notes)) => {
+                    self.show(&verdict, notes, &output, &resources).map_err(exception)
+                }
                 Err(Failure::Library(error)) => {
                     let why = error.into();
                     let mut failure =
@@ -179,10 +184,11 @@ impl Engine {
         verdict: &Verdict,
         notes: Vec<String>,
         output: &Output,
+        resources: &Resources,
     ) -> Result<Forms, quorate_commands::Failure> {
         let mut answer = Answer::new(verdict);
         answer.notes = notes;
-        write_outputs(verdict, &output.args())?;
+        write_outputs(verdict, &output.args(), resources)?;
 
         // The JSON always has command lines. The text has calls of the package, in which a class
         // is a variable and a built-in protocol is a string.

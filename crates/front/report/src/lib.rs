@@ -109,7 +109,6 @@ impl<'v> Answer<'v> {
     /// If a file would be too large.
     pub fn render(&self, output: &OutputArgs) -> Result<Rendered, Failure> {
         let files = outputs(self.verdict, output)?;
-        let files = Vec::from_iter(files.into_iter().map(|(path, bytes)| (path.to_owned(), bytes)));
         let wrote = Vec::from_iter(files.iter().map(|(path, _)| path.display().to_string()));
         let exit_code = exit_code(self.verdict);
         if output.format == OutputFormat::Json {

@@ -51,11 +51,11 @@ pub fn write(
             .into_iter()
             .map(|(to, bytes)| (to, Ok(bytes))),
     );
-    files.extend(output.trace.as_deref().map(|to| (to, converted(catalogue, trace, to))));
+    files.extend(output.trace.as_deref().map(|to| (to.into(), converted(catalogue, trace, to))));
 
     let mut text = format!("{}: the run could not be repeated: {}", path.display(), why.0);
     for (to, bytes) in files {
-        text += &match bytes.and_then(|bytes| Ok(file_io::write(to, &bytes)?)) {
+        text += &match bytes.and_then(|bytes| Ok(file_io::write(&to, &bytes)?)) {
             Ok(()) => format!("\nwrote {} from the saved run", to.display()),
             Err(failure) => format!("\ndid not write {}: {}", to.display(), failure.0),
         };

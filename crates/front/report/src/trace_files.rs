@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use quorate::internal::Format;
+use quorate::internal::{Format, Resources, watched};
 use quorate::question::Files;
 use quorate::{Question, Verdict};
 use quorate_files::{has_ending, read_text};
@@ -42,27 +42,37 @@ pub fn holds_lines(path: &Path) -> bool {
     has_ending(path, ".lines")
 }
 
-/// Writes the pictures, the trace and the plot that are asked for, and returns their names.
+/// Writes the pictures, the trace and the plot that are asked for.
 ///
 /// # Errors
-/// If a file cannot be written, or would be too large.
-pub fn write_outputs(verdict: &Verdict, output: &OutputArgs) -> Result<Vec<String>, Failure> {
-    let files = outputs(verdict, output)?;
-    files.iter().try_for_each(|(path, bytes)| write(path, bytes))?;
-    Ok(files.iter().map(|(path, _)| path.display().to_string()).collect())
+/// If a file cannot be written, would be too large, or cannot be made within the `resources`.
+pub fn write_outputs(
+    verdict: &Verdict,
+    output: &OutputArgs,
+    resources: &Resources,
+) -> Result<(), Failure> {
+    let wanted = [&output.svg, &output.html, &output.trace, &verdict.asked.question.files.plot];
+    if wanted.iter().all(|file| file.is_none()) {
+        return Ok(());
+    }
+
+    // The work gets copies, because a thread that is given up outlives this call.
+    let (verdict, output) = (verdict.clone(), output.clone());
+    let files = watched(resources, move || Ok(outputs(&verdict, &output)))??;
+    Ok(files.iter().try_for_each(|(path, bytes)| write(path, bytes))?)
 }
 
 /// Returns the files that are asked for, with their contents. A verdict without a violation may
 /// have no run to write, and a run may be too long to have a trace.
-pub(crate) fn outputs<'a>(
-    verdict: &'a Verdict,
-    output: &'a OutputArgs,
-) -> Result<Vec<(&'a Path, Vec<u8>)>, Failure> {
+pub(crate) fn outputs(
+    verdict: &Verdict,
+    output: &OutputArgs,
+) -> Result<Vec<(PathBuf, Vec<u8>)>, Failure> {
     let mut files = Vec::new();
     if let Some(path) = &verdict.asked.question.files.plot
         && let Some(svg) = plot(verdict)
     {
-        files.push((&**path, svg.into_bytes()));
+        files.push((path.clone(), svg.into_bytes()));
     }
 
     let Some(run) = &verdict.run else { return Ok(files) };
@@ -73,26 +83,26 @@ pub(crate) fn outputs<'a>(
         if has_ending(path, ".toml") {
             let mut question = run.question()?;
             question.labels.names.clone_from(&run.experiment.names.processes);
-            files.push((path, question.to_toml().into_bytes()));
+            files.push((path.into(), question.to_toml().into_bytes()));
         } else if holds_lines(path) && run.trace.is_some() {
-            files.push((path, run.protocol_lines()?.into_bytes()));
+            files.push((path.into(), run.protocol_lines()?.into_bytes()));
         } else if let Some(trace) = &run.trace {
-            files.push((path, encoded(path, trace)?));
+            files.push((path.into(), encoded(path, trace)?));
         }
     }
     Ok(files)
 }
 
 /// Returns the picture and the page of a run, as far as they are asked for.
-pub(crate) fn pictures<'o>(
+pub(crate) fn pictures(
     trace: &Trace,
     is_of_library: bool,
-    output: &'o OutputArgs,
-) -> Vec<(&'o Path, Vec<u8>)> {
+    output: &OutputArgs,
+) -> Vec<(PathBuf, Vec<u8>)> {
     let draw = if is_of_library { quorate_diagram::listing_svg } else { quorate_diagram::svg };
     let mut files = Vec::new();
-    files.extend(output.svg.as_deref().map(|path| (path, draw(trace).into())));
-    files.extend(output.html.as_deref().map(|path| (path, quorate_diagram::html(trace).into())));
+    files.extend(output.svg.clone().map(|path| (path, draw(trace).into())));
+    files.extend(output.html.clone().map(|path| (path, quorate_diagram::html(trace).into())));
     files
 }
 

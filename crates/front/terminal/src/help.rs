@@ -83,6 +83,13 @@ pub fn with_examples(
     is_common: fn(&str, &str) -> bool,
 ) -> Command {
     let mut program = program.bin_name(name()).after_long_help(EXIT_CODES_HELP);
+    // An error repeats an argument, and without colours clap removes the escape codes of that too.
+    let has_controls =
+        |argument: &std::ffi::OsString| argument.to_string_lossy().contains(char::is_control);
+    if crate::executables::arguments().iter().any(has_controls) {
+        program = program.color(clap::ColorChoice::Never);
+    }
+
     for (command, examples) in examples.iter().chain(DOCS_EXAMPLES) {
         // A program may lack a command, with a feature or on a system.
         if program.find_subcommand(command).is_some() {

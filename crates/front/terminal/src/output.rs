@@ -76,8 +76,11 @@ fn with_only_colours(text: &str, colour: bool) -> String {
     let mut parts = text.split("\u{1b}[");
     let mut shown = printable(parts.next().unwrap_or_default()).into_owned();
     for part in parts {
-        let after_code = part.trim_start_matches(|mark: char| mark.is_ascii_digit() || mark == ';');
-        shown += if after_code.starts_with('m') { "\u{1b}[" } else { "\\u001b[" };
+        // Other codes than these could hide text.
+        let is_ours = |code: &str| matches!(code.parse::<u8>(), Ok(0..=2 | 31..=36));
+        let is_colour =
+            part.split_once('m').is_some_and(|(codes, _)| codes.split(';').all(is_ours));
+        shown += if is_colour { "\u{1b}[" } else { "\\u001b[" };
         shown += &printable(part);
     }
     shown
@@ -99,8 +102,8 @@ pub fn print(text: &str) -> Result<(), CommandError> {
 
 #[test]
 fn only_colours_reach_a_terminal() {
-    let text = "\u{1b}[1;31mred\u{1b}[0m \u{1b}[2J\u{1b}]0;title\u{7}\rover\r\n";
-    let rest = " \\u001b[2J\\u001b]0;title\\u0007\\u000dover\r\n";
+    let text = "\u{1b}[1;31mred\u{1b}[0m \u{1b}[8m\u{1b}[2J\u{1b}]0;title\u{7}\rover\r\n";
+    let rest = " \\u001b[8m\\u001b[2J\\u001b]0;title\\u0007\\u000dover\r\n";
     assert_eq!(with_only_colours(text, true), format!("\u{1b}[1;31mred\u{1b}[0m{rest}"));
     assert_eq!(with_only_colours(text, false), format!("\\u001b[1;31mred\\u001b[0m{rest}"));
 }

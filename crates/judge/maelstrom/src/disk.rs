@@ -10,7 +10,9 @@ use quorate_history::Limits;
 use tempfile::TempDir;
 
 use crate::interruption::Interruption;
-use crate::working_folder::{DISK_PREFIX, Entry, WorkingFolder, leaves_folder, split_option};
+use crate::working_folder::{
+    DISK_PREFIX, Entry, WorkingFolder, is_program, leaves_folder, separates_paths, split_option,
+};
 
 /// The bytes that are copied between two looks at the limits.
 const CHUNK_BYTES: u64 = 8 << 20;
@@ -61,20 +63,41 @@ impl NodeDisk {
     pub(crate) fn command(&self, folder: &WorkingFolder, command: &[String]) -> Vec<OsString> {
         let translate = |(at, argument): (usize, &String)| {
             let (option, value) = split_option(argument);
-            let (path, is_program) = (Path::new(value), at == 0 && value.contains('/'));
-            let original = folder.root.join(path);
-            let translated = match folder.name_of(path) {
-                // A program in a folder that was left out may need the rest of it, as Python in a
-                // virtual environment does. So it runs where it is.
-                Some(name) if is_program && folder.is_left_out(&name) => original,
-                _ if !leaves_folder(path) => path.into(),
-                Some(name) if !folder.is_left_out(&name) => self.path.join(name),
-                _ if original.exists() => original,
-                _ => path.into(),
-            };
-            OsString::from_iter([option.as_ref(), translated.as_os_str()])
+            let is_program = at == 0 && value.contains('/');
+            if let Some(translated) = self.translate(folder, Path::new(value), is_program) {
+                return OsString::from_iter([option.as_ref(), translated.as_os_str()]);
+            }
+
+            // A path may also stand within an argument, as in `DATA=PATH` or a script for `sh -c`.
+            let mut translated = OsString::new();
+            for part in argument.split_inclusive(separates_paths) {
+                let word = part.trim_end_matches(separates_paths);
+                let path = Path::new(word);
+                let is_ours = path.is_absolute() && folder.name_of(path).is_some();
+                match self.translate(folder, path, false).filter(|_| is_ours) {
+                    Some(path) => translated.push(path),
+                    None => translated.push(word),
+                }
+                translated.push(&part[word.len()..]);
+            }
+            translated
         };
         command.iter().enumerate().map(translate).collect()
+    }
+
+    /// Returns the path by which a node on this disk finds the user's `path`, if that differs.
+    fn translate(&self, folder: &WorkingFolder, path: &Path, is_started: bool) -> Option<PathBuf> {
+        let original = folder.root.join(path);
+        match folder.name_of(path) {
+            // A program in a folder that was left out may need the rest of it, as Python in a
+            // virtual environment does. So it runs where it is.
+            Some(name) if folder.is_left_out(&name) && (is_started || is_program(&original)) => {
+                (is_started || leaves_folder(path)).then_some(original)
+            }
+            _ if !leaves_folder(path) => None,
+            Some(name) => Some(self.path.join(name)),
+            None => original.exists().then_some(original),
+        }
     }
 }
 

@@ -74,7 +74,7 @@ impl NodeProcess {
         let open = |path| File::options().create(true).append(true).read(true).open(path);
         let stderr_file = log.map_or_else(tempfile::tempfile, open)?;
         let mut command = Command::new(program);
-        command.args(args).current_dir(disk.path());
+        command.args(args).current_dir(disk.path()).env("PWD", disk.path());
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(stderr_file.try_clone()?);
         let mut child = command.spawn()?;
         let (Some(input), Some(output)) = (child.stdin.take(), child.stdout.take()) else {

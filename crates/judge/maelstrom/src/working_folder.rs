@@ -80,9 +80,9 @@ impl WorkingFolder {
         let mut folder = Self { root, entries, left_out, named, limits };
 
         // A compiled program needs no copy, and may need the libraries that lie beside it.
-        for path in named_paths(command).filter(|path| !leaves_folder(path) && path.exists()) {
+        for path in named_paths(command).filter(|path| path.exists()) {
             if !is_program(path) && path.file_name().is_some() {
-                folder.named.push(path.strip_prefix(".").unwrap_or(path).into());
+                folder.named.extend(folder.name_of(path).filter(|name| name != Path::new("")));
                 folder.named.extend(folder.within(path).filter(|target| target != Path::new("")));
             }
         }
@@ -259,19 +259,23 @@ pub(crate) fn leaves_folder(path: &Path) -> bool {
     path.is_absolute() || path.components().any(|part| part == Component::ParentDir)
 }
 
+/// Returns true for a character that ends a path within an argument.
+pub(crate) fn separates_paths(letter: char) -> bool {
+    letter.is_whitespace() || "=:;,<>|&'\"".contains(letter)
+}
+
 /// Returns each part of a command that could be a path: an argument, the value in `--option=value`,
 /// or a word of a script for `sh -c`.
 pub(crate) fn named_paths(command: &[String]) -> impl Iterator<Item = &Path> {
-    let separates = |letter: char| letter.is_whitespace() || "=:;,<>|&'\"".contains(letter);
-    let parts = command.iter().flat_map(move |argument| {
+    let parts = command.iter().flat_map(|argument| {
         let value = argument.split_once('=').map(|(_, value)| value);
-        argument.split(separates).chain([argument.as_str()]).chain(value)
+        argument.split(separates_paths).chain([argument.as_str()]).chain(value)
     });
     parts.filter(|part| !part.is_empty()).map(Path::new)
 }
 
 /// Returns true for an executable file in the format of Linux.
-fn is_program(path: &Path) -> bool {
+pub(crate) fn is_program(path: &Path) -> bool {
     let is_executable =
         |found: fs::Metadata| found.is_file() && found.permissions().mode() & 0o111 != 0;
     let read_start = || -> io::Result<[u8; 4]> {

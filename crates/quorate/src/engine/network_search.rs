@@ -157,9 +157,7 @@ impl NetworkRunner<'_> {
             return self.evidence_of_search(search, work.is_some(), &options, result, started);
         };
 
-        let resources = &self.experiment.resources;
-        let (result, is_redone) =
-            resources.excused(|| self.explore_shared(sharing, &mut options))?;
+        let (result, is_redone) = self.explore_shared(sharing, &mut options)?;
         let saving = checkpoint::saving(&result.findings);
         let evidence =
             self.evidence_of_search(search, work.is_some(), &options, result, started)?;
@@ -222,7 +220,8 @@ impl NetworkRunner<'_> {
             Start::Resumed(saved) => (Some(*saved), false),
             Start::Outdated => (None, true),
         };
-        let mut result = self.explore(options, saved);
+        let resources = &self.experiment.resources;
+        let mut result = resources.excused(|| self.explore(options, saved));
         if result.findings.checkpoint_rejected {
             if sharing.hosts.is_some() {
                 let why =
@@ -230,7 +229,7 @@ impl NetworkRunner<'_> {
                 return Err(Error::File(why.into()));
             }
             // The protocol no longer takes the steps that the checkpoint has recorded.
-            (result, is_redone) = (self.explore(options, None), true);
+            (result, is_redone) = (resources.excused(|| self.explore(options, None)), true);
         }
         // The connection ends with this function, and the options must not keep it open.
         options.hosts = None;

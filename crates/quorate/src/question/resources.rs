@@ -29,6 +29,9 @@ const OVERRUN_BYTES_MIN: u64 = 100 << 20;
 /// The percentage of its memory at which work is given up. The engines stop at 100.
 const OVERRUN_PERCENT: u64 = 115;
 
+/// The further percentage for a search that is to be saved, since that would be lost.
+const EXCUSED_PERCENT: u64 = 35;
+
 /// The largest size of a file with the addresses of hosts.
 pub(crate) const HOSTS_BYTES_MAX: u64 = 1 << 20;
 
@@ -178,7 +181,7 @@ impl Resources {
         self.overtime(percent).is_some_and(|end| Instant::now() >= end)
     }
 
-    /// Does work that is not given up, because that would lose a search which it is to save. A
+    /// Does work that may take any time, because giving it up would lose a search which it is to save. A
     /// further overtime follows it.
     pub(crate) fn excused<T>(&self, work: impl FnOnce() -> T) -> T {
         let excuse = |time| {
@@ -210,13 +213,16 @@ impl Resources {
 
     fn overrun(&self, delay: Duration, percent_of_memory: u64) -> Option<Resource> {
         let excused_for = *self.usage.excused_for.lock().unwrap_or_else(PoisonError::into_inner);
-        if self.elapsed() < excused_for.saturating_add(delay) && !excused_for.is_zero() {
-            return None;
-        }
+        let is_excused =
+            !excused_for.is_zero() && self.elapsed() < excused_for.saturating_add(delay);
 
-        let bytes_max = self.memory_bytes.max(OVERRUN_BYTES_MIN) / 100;
-        if self.grown_bytes() > bytes_max.saturating_mul(percent_of_memory) {
+        let percent = percent_of_memory + if is_excused { EXCUSED_PERCENT } else { 0 };
+        let hundredth = self.memory_bytes.max(OVERRUN_BYTES_MIN) / 100;
+        if self.grown_bytes() > hundredth.saturating_mul(percent) {
             return Some(Resource::Memory);
+        }
+        if is_excused {
+            return None;
         }
         let end = self.overtime(100)?.checked_add(delay)?;
         (Instant::now() >= end).then_some(Resource::Time)

@@ -45,3 +45,16 @@ fn the_memory_ends_the_check_of_a_library_that_floods_the_network() {
         write_file(&temp_folder("flood"), "flood.py", include_str!("libraries/many_sends.py"));
     assert_stops(&format!("check --node 'python3 {adapter} 500000' --memory 100M"), "--memory");
 }
+
+#[cfg(unix)]
+#[test]
+fn the_budget_ends_the_reading_of_a_checkpoint_or_a_certificate() {
+    let pipe = temp_folder("pipe").join("never");
+    assert!(std::process::Command::new("mkfifo").arg(&pipe).status().unwrap().success());
+    std::thread::scope(|scope| {
+        for command in ["check paxos --max-timeouts 2 --checkpoint", "prove verify"] {
+            let line = format!("{command} {} --budget 10ms", pipe.display());
+            scope.spawn(move || assert_stops(&line, "--budget"));
+        }
+    });
+}

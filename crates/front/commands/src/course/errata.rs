@@ -87,7 +87,7 @@ pub(crate) fn command(catalogue: &Catalogue, args: &ErrataArgs) -> Result<u8, Fa
     check_outputs(output, &[])?;
     let resources = limits::start(args.budget, None);
     let both = progress::shown(output.quiet, || compare(catalogue, case, &resources))?;
-    write_outputs(&both.published, output)?;
+    write_outputs(&both.published, output, &resources)?;
     super::show(output.format, &text(erratum, &both, output), &both.json(erratum))?;
     Ok(match both.is_as_expected() {
         true => exit::AS_EXPECTED,

@@ -2,6 +2,7 @@
 //! model.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
 use quorate::internal::Resources;
@@ -215,6 +216,12 @@ pub(crate) struct ProofOutputArgs {
 pub(crate) struct VerifyArgs {
     /// A certificate that --certificate wrote
     pub(crate) file: PathBuf,
+    /// Stop after this time: 500ms, 60s, 5m
+    #[arg(long, value_name = "TIME", value_parser = read_time)]
+    pub(crate) budget: Option<Duration>,
+    /// Stop when the work takes this much memory: 500M, 4G
+    #[arg(long, value_name = "BYTES", value_parser = read_bytes)]
+    pub(crate) memory: Option<u64>,
     /// Output format
     #[arg(long, value_enum, default_value_t = OutputFormat::Text)]
     pub(crate) format: OutputFormat,

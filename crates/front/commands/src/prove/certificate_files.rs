@@ -6,6 +6,7 @@ use std::path::Path;
 use quorate::all_sizes::Verified;
 use quorate::ballot_certificate::CertificateFile;
 use quorate::internal::Format;
+use quorate::question::Bytes;
 use quorate::{Saved, all_sizes, ballot_certificate};
 use quorate_files::{NewFile, read_text};
 use quorate_prover::{Answer, Certificate, Question};
@@ -18,6 +19,7 @@ use super::args::VerifyArgs;
 use crate::commands::answer;
 use crate::failure::Failure;
 use crate::interpreter::Protocols;
+use crate::limits;
 
 /// The maximum size of a certificate, in bytes.
 const BYTES_MAX: u64 = 4 << 30;
@@ -38,15 +40,15 @@ fn no_certificate(path: &Path, why: &serde_json::Error) -> Failure {
     Failure::file(format!("{}: this is not a certificate: {why}", path.display()))
 }
 
-pub(super) fn verify(mut protocols: Protocols<'_>, args: &VerifyArgs) -> Result<u8, Failure> {
-    let path = &*args.file;
+/// Checks a certificate of any kind, and says what it shows, as text and as JSON.
+fn check(protocols: &mut Protocols<'_>, path: &Path) -> Result<Saved<(String, Json)>, Failure> {
     let content = read_text(path, BYTES_MAX).map_err(quorate::Error::from)?;
     let format = Format::of(&content).map_err(|why| no_certificate(path, &why))?;
 
-    let (text, mut json) = match &*format.schema {
+    Ok(Saved::Current(match &*format.schema {
         all_sizes::SCHEMA => match all_sizes::verify(&protocols.catalogue, path, &content)? {
             Saved::Current(verified) => of_all_sizes(verified),
-            Saved::Outdated(question) => return prove_anew(protocols, args, *question),
+            Saved::Outdated(question) => return Ok(Saved::Outdated(question)),
         },
         ballot_certificate::SCHEMA => match CertificateFile::read(path, &content)? {
             Saved::Current(file) => {
@@ -56,13 +58,27 @@ pub(super) fn verify(mut protocols: Protocols<'_>, args: &VerifyArgs) -> Result<
                     None => file.verify(&protocols.catalogue)?,
                 })
             }
-            Saved::Outdated(question) => return prove_anew(protocols, args, *question),
+            Saved::Outdated(question) => return Ok(Saved::Outdated(question)),
         },
         _ => {
             format.check(path, quorate_prover::SCHEMA, quorate_prover::VERSION)?;
             of_one_size(path, &content)?
         }
+    }))
+}
+
+pub(super) fn verify(mut protocols: Protocols<'_>, args: &VerifyArgs) -> Result<u8, Failure> {
+    // A large certificate may need any amount of memory, so there is no default.
+    let resources = limits::start(args.budget, Some(args.memory.unwrap_or(u64::MAX)));
+    let work = || check(&mut protocols, &args.file);
+    let (text, mut json) = match limits::within(&resources, "the file was not verified", work)? {
+        Saved::Current(claim) => claim,
+        Saved::Outdated(mut question) => {
+            question.started = Some(resources);
+            return prove_anew(protocols, args, *question);
+        }
     };
+
     json["schema"] = "quorate/verdict".into();
     json["version"] = 1.into();
     json["command"] = "prove verify".into();
@@ -77,7 +93,7 @@ pub(super) fn verify(mut protocols: Protocols<'_>, args: &VerifyArgs) -> Result<
 fn prove_anew(
     mut protocols: Protocols<'_>,
     args: &VerifyArgs,
-    question: quorate::Question,
+    mut question: quorate::Question,
 ) -> Result<u8, Failure> {
     let note = format!(
         "The prover has changed since {} was written, so its question was answered anew. For a new \
@@ -85,6 +101,8 @@ fn prove_anew(
         args.file.display(),
         question.command()
     );
+    question.budget.budget = args.budget;
+    question.budget.memory = args.memory.map(Bytes);
     let output = OutputArgs { format: args.format, ..OutputArgs::default() };
     answer(question, &output, &[], |question| {
         let (verdict, mut notes) = protocols.ask_for(question, Some(&args.file))?;

@@ -95,3 +95,28 @@ fn no_output_replaces_a_file_of_the_nodes_or_a_source_file() {
     }
     assert!(file_names(&folder).iter().all(|name| read(folder.join(name)) == "kept"));
 }
+
+#[test]
+#[ignore = "needs python3"]
+fn no_absolute_path_into_the_folder_reaches_the_files_of_the_user() {
+    let folder = temp_folder("absolute");
+    let data = folder.join("data");
+    make_large(&data);
+    let state = write_file(&data, "state", "the user's");
+    let writes = "import os, sys; open(os.path.expandvars(sys.argv[1].split('=')[-1]), 'w')";
+    let writer = write_file(&folder, "writer.py", writes);
+
+    let new = data.join("new").display().to_string();
+    for command in [
+        format!("python3 {writer} --db={state}"),
+        format!("python3 {writer} db={state}"),
+        format!("python3 {writer} {new}"),
+        format!("python3 {writer} '$PWD/data/state'"),
+        format!("sh -c 'python3 {writer} {state}'"),
+    ] {
+        let output = run_in(&folder, &format!("drive -w echo -n 1 --budget 0s -- {command}"));
+        assert_ne!(output.code, 2, "{output:#?}");
+        assert_eq!(read(&state), "the user's", "{command}");
+        assert_eq!(file_names(&data), ["large", "state"], "{command}");
+    }
+}
