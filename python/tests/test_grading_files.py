@@ -206,7 +206,9 @@ def test_no_control_character_of_a_solution_reaches_a_report(write, tmp_path):
     assert len(written) >= 6
     for path in written:
         text = path.read_bytes().decode()
-        assert not CONTROL.search(path.name + text) and "\\u001b" not in text and len(text) < 50_000
+        assert not CONTROL.search(path.name + text) and len(text) < 50_000
+        # In JSON, a single backslash would stand for the character itself.
+        assert path.suffix != ".json" or not re.search(r"(?<!\\)\\u001b", text)
 
 
 def test_no_cell_is_a_formula_whatever_the_separator(tmp_path):

@@ -104,7 +104,7 @@ class Counts(q.Protocol):
 """
 
 
-def test_a_checkpoint_is_refused_after_an_edit(write, tmp_path):
+def test_a_checkpoint_is_searched_anew_after_an_edit(write, tmp_path):
     """The saved states are those of the old code, and once gave a proof for the new one."""
     file = write(COUNTS)
     command = ["check", file, "-n", "2", "--max-timeouts", "0", "--checkpoint", tmp_path / "saved"]
@@ -112,9 +112,9 @@ def test_a_checkpoint_is_refused_after_an_edit(write, tmp_path):
     assert check(*command)[1]["verdict"] == "proved"
 
     write(COUNTS.replace("<= self.n", "< self.n"))
-    code, _, error = check(*command)
-    assert code == 3
-    assert "before the protocol's code was changed" in error
+    code, verdict, _ = check(*command)
+    assert (code, verdict["verdict"]) == (10, "violated")
+    assert "the search began again" in str(verdict["notes"])
 
 
 @pytest.mark.parametrize("default", ["--fifo", "--max-lies any", "--max-restarts 0"])

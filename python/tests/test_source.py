@@ -531,8 +531,8 @@ def test_a_checkpoint_of_edited_code_is_not_continued_as_that_of_the_new_code(sa
     file.write_text(RIGHT.replace("self.me == 0", "self.me < 1"))
     with pytest.raises(q.ProtocolError, match="has changed since"):
         q.check(module.Election, budget=0, **options)
-    with pytest.raises(q.FileError, match="before the protocol's code was changed"):
-        q.check(importlib.reload(module).Election, **options)
+    verdict = q.check(importlib.reload(module).Election, **options)
+    assert "the search began again" in str(verdict.json["notes"])
 
 
 def test_a_checkpoint_notices_an_edit_of_a_module_that_has_no_text(save, tmp_path):
@@ -545,8 +545,7 @@ def test_a_checkpoint_notices_an_edit_of_a_module_that_has_no_text(save, tmp_pat
 
     constants.write_text("LEADERS = 2")
     as_bytecode(constants)
-    with pytest.raises(q.FileError, match="before the protocol's code was changed"):
-        q.check(cls, **options)
+    assert "the search began again" in str(q.check(cls, **options).json["notes"])
 
 
 def from_reference(name):
