@@ -23,7 +23,8 @@ pub(crate) struct AskArgs {
     ///
     /// It takes the place of the protocol. docs/how-to/write-an-adapter.md shows how to write an
     /// adapter.
-    #[arg(long, value_name = "COMMAND", help_heading = "What to check", value_parser = node_command)]
+    #[arg(long, value_name = "COMMAND", value_parser = node_command)]
+    #[arg(help_heading = "What to check")]
     node: Option<NodeCommand>,
     #[command(flatten)]
     pub(crate) output: OutputArgs,
@@ -106,7 +107,7 @@ pub(crate) fn answer(
     present(&answer, output, wants_files.iter().any(|file| file.is_some()), &resources)
 }
 
-/// Shows an answer. If its run is too long to be drawn within the budget, it shows only the verdict.
+/// Shows an answer. If its run cannot be drawn within the budget, it shows only the verdict.
 fn present(
     answer: &Answer<'_>,
     output: &OutputArgs,

@@ -181,8 +181,8 @@ impl Resources {
         self.overtime(percent).is_some_and(|end| Instant::now() >= end)
     }
 
-    /// Does work that may take any time, because giving it up would lose a search which it is to save. A
-    /// further overtime follows it.
+    /// Does work that may take any time, because giving it up would lose a search that is to be
+    /// saved. A further overtime follows it.
     pub(crate) fn excused<T>(&self, work: impl FnOnce() -> T) -> T {
         let excuse = |time| {
             *self.usage.excused_for.lock().unwrap_or_else(PoisonError::into_inner) = time;

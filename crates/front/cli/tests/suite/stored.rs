@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::program::{ProgramOutput, assert_rejected, quorate, run_args, temp_folder, write_file};
 
-/// The runs of the catalogue's protocols, each saved as a trace and as a script, and their verdicts.
+/// Runs of the catalogue's protocols, each saved as a trace and as a script, and their verdicts.
 const RUNS: [(&str, &str); 8] = [
     ("rounds-crash", "violated: agreement"),
     ("rounds-flip", "holds"),

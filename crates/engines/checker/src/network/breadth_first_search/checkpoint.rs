@@ -3,8 +3,8 @@
 //! The file is a sequence of 64-bit words: a magic number, the format and program versions, and the
 //! question; then the interner's call log (`logged_interner.rs`), the visited fingerprints, the
 //! parent logs, the frontier, and the results of the layer's finished chunks; and finally a
-//! checksum that detects any single changed word. The previous checkpoint survives until the new one
-//! is complete.
+//! checksum that detects any single changed word. The previous checkpoint survives until the new
+//! one is complete.
 
 use std::fs::File;
 use std::io::{self, BufReader, ErrorKind, Read, Write};
