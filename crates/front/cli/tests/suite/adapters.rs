@@ -95,7 +95,7 @@ fn a_stale_read_is_saved_drawn_and_tried_on_a_repair() {
         assert_begins(&ask(&format!("replay {trace}"), "reads p0"), 20, "not-tested");
         assert_eq!(ask(line, "reads p0").code, 0);
     }
-    for line in [format!("replay {trace}"), format!("run {scenario}")] {
+    for line in [format!("replay {trace} -q"), format!("run {scenario}")] {
         assert_fails(&quorate(&line), 3, "name its adapter with --node");
     }
 }
