@@ -8,12 +8,13 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 use std::task::Poll;
+use std::time::Duration;
 
 use axum::Router;
 use axum::http::{Request, Response, StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
-use http_body_util::Either;
+use http_body_util::{BodyExt, Either, Limited};
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -45,6 +46,13 @@ const CONNECTION_WINDOW: u32 = 16 << 20;
 
 /// Why the request of a web page is refused.
 const FOREIGN_ORIGIN: &str = "the setting cors does not list the origin of the request";
+
+/// Reads a short body to its end. In HTTP/2 an answer before that resets the stream, and some
+/// clients then lose the answer.
+async fn discard(body: Incoming) {
+    let read = Limited::new(body, 64 << 10).collect();
+    let _ = tokio::time::timeout(Duration::from_secs(1), read).await;
+}
 
 /// The request handlers: the gRPC services and the plain HTTP routes.
 struct RequestHandlers<R> {
@@ -186,6 +194,7 @@ impl<R: Replica> RequestHandlers<R> {
         if let Some(origin) = &origin {
             if !self.grpc.api.options.origins.allow(origin, request.headers()) {
                 self.refusals.warn(None, FOREIGN_ORIGIN);
+                Box::pin(discard(request.into_body())).await;
                 let refusal = (StatusCode::FORBIDDEN, format!("Forbidden: {FOREIGN_ORIGIN}\n"));
                 return Ok(refusal.into_response().map(Either::Right));
             }

@@ -16,7 +16,7 @@ stop
 group g raft --cors https://page.invalid
 post kv/deleterange "$a" "${page[@]}" | grep 'user name is empty.* 400$'
 post kv/deleterange "$a" | grep 'user name is empty.* 400$'
-printf '\0\0\0\0\3\n\1a' | curl -si --noproxy '*' "${tls[@]}" "${page[@]}" --data-binary @- \
+printf '\0\0\0\0\3\n\1a' | curl -si --http1.1 --noproxy '*' "${tls[@]}" "${page[@]}" --data-binary @- \
   "https://127.0.0.1:$port/etcdserverpb.KV/DeleteRange" | grep -a 'grpc-status: 3'
 token=(-H "Authorization: $(post auth/authenticate "$root" | sed 's/.*token":"//; s/".*//')")
 post kv/range "$a" "${page[@]}" "${token[@]}" | grep R09MRA==

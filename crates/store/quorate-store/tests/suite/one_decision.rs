@@ -41,7 +41,9 @@ fn quorate_passes_up_on_and_refuses_to_replay_its_run() {
     assert_eq!(json["reproduce"], format!("quorate {line}"));
     assert!(folder.path().join("real.svg").exists());
     let replay = quorate("replay real.json");
-    let refusal = "quorate: real.json: it is a run of real processes, which cannot be replayed";
+    let refusal =
+        "quorate: real.json: the run could not be repeated: it is a run of real processes";
     assert!(replay.stderr.starts_with(refusal.as_bytes()), "{replay:?}");
-    assert_eq!((replay.status.code(), replay.stdout.len()), (Some(3), 0));
+    assert_eq!(replay.status.code(), Some(3));
+    assert!(replay.stdout.starts_with(b"The run as it was saved"), "{replay:?}");
 }
