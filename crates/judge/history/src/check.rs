@@ -418,9 +418,9 @@ impl HistoryQuery {
             }
             Content::Operations(history) => {
                 let is_open = |one: &Operation| is_write(one) && one.returned.is_none();
-                let is_refused = |one: &Operation| {
-                    one.call.output == Some(Value::Bool(false))
-                        || one
+                let is_refused = |operation: &Operation| {
+                    operation.call.output == Some(Value::Bool(false))
+                        || operation
                             .call
                             .conditional_put()
                             .is_some_and(|put| put.error != PutError::Maybe)

@@ -166,7 +166,7 @@ pub(crate) fn check_run(
     was_down: &dyn Fn(usize) -> bool,
     limits: Limits,
 ) -> Verdict {
-    if let Some(message) = all.iter().find_map(|one| malformed(workload, one)) {
+    if let Some(message) = all.iter().find_map(|completed| malformed(workload, completed)) {
         return Verdict::Violated(WorkloadViolation::new(message));
     }
     if !all.iter().any(|one| !one.is_final && one.outcome.is_served()) {
