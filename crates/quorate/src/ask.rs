@@ -12,7 +12,7 @@ use quorate_catalogue::Catalogue;
 use quorate_checker::StopReason;
 use quorate_kernel::any::AnyProtocol;
 use quorate_simulator::SimulatedRun;
-use quorate_simulator::watchdog::{self, Allowance, GivenUp, Resource};
+use quorate_simulator::watchdog::{self, GivenUp, Resource};
 use quorate_trace::Trace;
 
 use crate::engine::{NetworkRunner, repeat, run_of_plan};
@@ -40,10 +40,10 @@ pub fn ask(catalogue: &Catalogue, question: &Question) -> Result<Verdict> {
     let work = move || answer(&catalogue, &question, &shared);
     watchdog::watch(|| resources.allowance(), work).unwrap_or_else(|why| {
         let stop = match why {
-            GivenUp::Stuck(_) => return Err(unfinished(why, &resources)),
+            GivenUp::Stuck(..) => return Err(unfinished(why)),
             GivenUp::Overrun(resource) => stop_for(resource),
         };
-        so_far.verdict(stop).ok_or_else(|| unfinished(why, &resources))
+        so_far.verdict(stop).ok_or_else(|| unfinished(why))
     })
 }
 
@@ -82,17 +82,15 @@ pub fn watched<T: Send + 'static>(
     resources: &Resources,
     work: impl FnOnce() -> Result<T> + Send + 'static,
 ) -> Result<T> {
-    watchdog::watch(|| resources.allowance(), work).map_err(|why| unfinished(why, resources))?
+    watchdog::watch(|| resources.allowance(), work).map_err(unfinished)?
 }
 
-fn unfinished(why: GivenUp, resources: &Resources) -> Error {
-    match (why, resources.allowance()) {
+fn unfinished(why: GivenUp) -> Error {
+    match why {
         // The call may be only slow, and return within a larger budget.
-        (GivenUp::Stuck(stuck), Allowance::Overrun(resource)) => {
-            overrun_error(&stuck.to_string(), resource)
-        }
-        (GivenUp::Stuck(stuck), _) => Error::Unfinished(stuck.to_string()),
-        (GivenUp::Overrun(resource), _) => overrun_error("the work has not ended", resource),
+        GivenUp::Stuck(call, Some(resource)) => overrun_error(&call.to_string(), resource),
+        GivenUp::Stuck(call, None) => Error::Unfinished(call.to_string()),
+        GivenUp::Overrun(resource) => overrun_error("the work has not ended", resource),
     }
 }
 

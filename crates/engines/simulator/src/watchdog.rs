@@ -64,7 +64,7 @@ pub enum Allowance {
     /// Some of the budget is left.
     Left,
     /// The budget is spent, so the work should be ending by itself.
-    Spent,
+    Spent(Resource),
     /// The work has not ended by itself.
     Overrun(Resource),
 }
@@ -72,8 +72,8 @@ pub enum Allowance {
 /// Why work was given up.
 #[derive(Clone, Debug)]
 pub enum GivenUp {
-    /// A call has not returned.
-    Stuck(Stuck),
+    /// A call has not returned. If a resource has run out, the call had less time than usual.
+    Stuck(Stuck, Option<Resource>),
     /// It has overrun its budget, and no single call is the cause.
     Overrun(Resource),
 }
@@ -233,12 +233,14 @@ pub fn watch<T: Send + 'static>(
     let thread = thread.expect("a thread can be started");
     while ended.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
         let given_up = match allowance() {
-            Allowance::Left => watchdog.poll(CALL_MAX).map(GivenUp::Stuck),
-            Allowance::Spent => watchdog.poll(OVERDUE_CALL_MAX).map(GivenUp::Stuck),
-            Allowance::Overrun(resource) => {
-                let stuck = watchdog.poll(resource.blamed_after());
-                Some(stuck.map_or(GivenUp::Overrun(resource), GivenUp::Stuck))
+            Allowance::Left => watchdog.poll(CALL_MAX).map(|call| GivenUp::Stuck(call, None)),
+            Allowance::Spent(resource) => {
+                watchdog.poll(OVERDUE_CALL_MAX).map(|call| GivenUp::Stuck(call, Some(resource)))
             }
+            Allowance::Overrun(resource) => match watchdog.poll(resource.blamed_after()) {
+                Some(call) => Some(GivenUp::Stuck(call, Some(resource))),
+                None => Some(GivenUp::Overrun(resource)),
+            },
         };
         if let Some(why) = given_up {
             watchdog.has_given_up.store(true, Relaxed);

@@ -197,9 +197,10 @@ impl Resources {
     pub(crate) fn allowance(&self) -> Allowance {
         if let Some(resource) = self.overrun(Duration::ZERO, OVERRUN_PERCENT) {
             Allowance::Overrun(resource)
-        } else if self.is_memory_full() || self.deadline().is_some_and(|end| Instant::now() >= end)
-        {
-            Allowance::Spent
+        } else if self.is_memory_full() {
+            Allowance::Spent(Resource::Memory)
+        } else if self.deadline().is_some_and(|end| Instant::now() >= end) {
+            Allowance::Spent(Resource::Time)
         } else {
             Allowance::Left
         }

@@ -51,7 +51,8 @@ impl Protocol for Sleeper {
 #[test]
 fn a_handler_that_never_returns_is_named_with_its_event() {
     let question = Question::new(2, 0).inputs(["0", "-"]).budget(Duration::from_millis(1500));
-    let text = "on_message of p1 does not return when it gets 7 from p0";
+    let text = "on_message of p1 does not return when it gets 7 from p0: \
+        the time was up (raise it with --budget)";
     let assert_stuck = |answer: quorate::Result<Verdict>| {
         assert!(matches!(&answer, Err(Error::Unfinished(why)) if why == text), "{answer:?}")
     };

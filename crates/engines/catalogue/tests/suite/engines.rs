@@ -10,7 +10,7 @@ use quorate_kernel::{
 };
 use quorate_problems::Consensus;
 use quorate_simulator::semantics::{ByzantineStrategy, FaultEvent, SystemModel};
-use quorate_simulator::watchdog::{Allowance, GivenUp, announce, watch};
+use quorate_simulator::watchdog::{Allowance, GivenUp, Resource, announce, watch};
 use quorate_simulator::{FaultPlanGenerator, ProtocolInstance, ScriptedFaults, run_in_parallel};
 
 const GROUP: Group = Group { n: 2, f: 1 };
@@ -169,10 +169,11 @@ fn an_endless_call_is_named_to_its_own_question() {
         let search = |place| {
             arrives_twice(generator(Links::Reliable, Faults::Byzantine), Method::RandomRuns, place)
         };
-        let answer = watch(|| Allowance::Spent, move || run_in_parallel(["", place], search));
+        let allowance = || Allowance::Spent(Resource::Memory);
+        let answer = watch(allowance, move || run_in_parallel(["", place], search));
         let named = answer.err().map(|why| match why {
-            GivenUp::Stuck(stuck) => stuck.to_string(),
-            GivenUp::Overrun(resource) => format!("{resource:?}"),
+            GivenUp::Stuck(call, Some(Resource::Memory)) => call.to_string(),
+            other => format!("{other:?}"),
         });
         assert_eq!(named.as_deref(), expected);
     });
