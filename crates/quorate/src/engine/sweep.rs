@@ -350,14 +350,16 @@ impl NetworkRunner<'_> {
         let failures = self.failures(&tally);
         let mut findings = self.counterexamples(&failures, tally.runs, &mut notes);
 
-        // An earlier test counts only if the sweep has made the runs that it has examined.
+        // An earlier test counts only if it has ended, and the sweep has made its runs.
         let mut untested = 0;
+        let mut is_test_cut_short = false;
         if !is_incomplete {
             let until = experiment.resources.overtime(50);
-            let vacuity = vacuity.filter(|vacuity| vacuity.next <= next);
+            let vacuity = vacuity.filter(|vacuity| !vacuity.is_cut_short && vacuity.next <= next);
             let vacuity = vacuity.unwrap_or_else(|| self.vacuity(simulator, from..next, until));
             untested = vacuity.untested;
-            stopped = stopped.or(vacuity.is_cut_short.then_some(Stop::TIME));
+            is_test_cut_short = vacuity.is_cut_short;
+            stopped = stopped.or(is_test_cut_short.then_some(Stop::TIME));
         }
         for (index, required) in self.required.iter().enumerate() {
             if tally.violations.contains_key(required.name) {
@@ -378,7 +380,12 @@ impl NetworkRunner<'_> {
             } else if is_unjudged {
                 Finding::Open(OpenReason::Truncated)
             } else if untested >> index & 1 == 1 {
-                Finding::Vacuous
+                // The part of a run that was not examined may have exercised the requirement.
+                if is_test_cut_short {
+                    Finding::Open(OpenReason::Stopped)
+                } else {
+                    Finding::Vacuous
+                }
             } else {
                 Finding::Sampled
             };

@@ -25,6 +25,14 @@ fn the_budget_ends_a_sweep() {
     assert_stops("sweep bracha -n 2000 --budget 10ms", "--budget");
 }
 
+/// Each run of `bracha` exercises all its requirements. To find that out takes longer than the run.
+#[test]
+fn the_budget_of_a_sweep_makes_no_requirement_vacuous() {
+    let output = quorate("sweep bracha -n 100 --budget 200ms --threads 1 --format json");
+    assert!(output.out.contains("no-duplication"), "{output:#?}");
+    assert!(!output.out.contains("not-tested"), "{output:#?}");
+}
+
 #[test]
 fn the_memory_ends_a_run() {
     assert_stops("run bracha -n 2000 --memory 100M", "--memory");
