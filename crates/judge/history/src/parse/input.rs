@@ -2,7 +2,7 @@
 
 use std::io::Read;
 
-use super::preamble::remove_comments;
+use super::preamble::{begins_with_comment, remove_comments};
 use super::syntax_error::SyntaxError;
 use crate::event::{HistoryError, ReadError};
 use crate::limits::Limits;
@@ -50,8 +50,22 @@ impl<'f> Input<'f> {
         if input.text.bytes().take(2).any(|byte| byte == 0) {
             return Err(HistoryError::new(1, NO_TEXT).into());
         }
-        remove_comments(&mut input.text);
+        input.skip_comments()?;
         Ok(input)
+    }
+
+    /// Reads on until the window has enough of what follows the comments to show its format.
+    fn skip_comments(&mut self) -> Result<(), ReadError> {
+        let mut start = 0;
+        loop {
+            start = remove_comments(&mut self.text, start);
+            let rest = &self.text[start..];
+            if self.is_at_end || (rest.len() > CHUNK_BYTES / 2 && !begins_with_comment(rest)) {
+                return Ok(());
+            }
+            // The rest is doubled, so a long comment is scanned only a few times.
+            self.advance(0, self.text.len() + rest.len())?;
+        }
     }
 
     pub(super) fn text(&self) -> &str {

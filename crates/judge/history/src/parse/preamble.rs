@@ -12,14 +12,20 @@ fn is_comment(line: &str) -> bool {
     !is_edn && (line.starts_with(['#', ';']) || line.starts_with("//"))
 }
 
-/// Empties the comment lines at the beginning of a text. Their line feeds stay, so that every other
-/// line keeps its number.
-pub(super) fn remove_comments(text: &mut String) {
-    let lines = text.split_inclusive('\n').filter(|line| line.ends_with('\n'));
-    let comments = lines.take_while(|line| line.trim().is_empty() || is_comment(line));
+/// Returns true if a text begins with a comment or an empty line, which need not be complete.
+pub(super) fn begins_with_comment(text: &str) -> bool {
+    text.lines().next().is_none_or(|line| line.trim().is_empty() || is_comment(line))
+}
+
+/// Empties the comment lines that begin at `start`, and returns the offset of what follows them.
+/// Their line feeds stay, so that every other line keeps its number.
+pub(super) fn remove_comments(text: &mut String, start: usize) -> usize {
+    let lines = text[start..].split_inclusive('\n').filter(|line| line.ends_with('\n'));
+    let comments = lines.take_while(|line| begins_with_comment(line));
     let (count, bytes) =
         comments.fold((0, 0), |(count, bytes), line| (count + 1, bytes + line.len()));
-    text.replace_range(..bytes, &"\n".repeat(count));
+    text.replace_range(start..start + bytes, &"\n".repeat(count));
+    start + count
 }
 
 /// Returns the error for a text that is no log of Jepsen, if a history in another format begins

@@ -32,6 +32,8 @@ fn each_format_may_have_a_mark_utf16_or_comments() {
             utf16(&marked, u16::to_be_bytes),
             marked.into(),
             format!("# run 7\r\n\n// of Monday\n; by Ann\n{clean}").into(),
+            format!("{}# {}\n{clean}", "# a\n".repeat(40_000), "a".repeat(200_000)).into(),
+            format!("# {}\n{clean}", "a".repeat((1 << 16) - 4)).into(),
         ] {
             assert_says(
                 &judge(variant, "-q"),
@@ -52,6 +54,8 @@ fn a_banner_is_named_and_a_comment_keeps_the_numbers_of_the_lines() {
         assert!(output.err.len() < 400, "{}", output.err);
     }
     assert_says(&judge("# a\n# b\n{\"type\":\"okay\"}\n", ""), 3, ":3: the type okay");
+    let comments = "# a\n".repeat(50_000);
+    assert_says(&judge(comments + "{\"type\":\"okay\"}\n", ""), 3, ":50001: the type okay");
 }
 
 /// The read misses the write, which is a violation only if the read begins after 10:00:02 in UTC.
