@@ -214,7 +214,7 @@ def hide_landlock():
 def test_without_landlock_a_solution_runs_only_on_request(write, tmp_path):
     file = write(f"open('{tmp_path}/has-run', 'w').close()\n{RIGHT}")
     command = [sys.executable, "-m", "quorate", "grade", ASSIGNMENT, file, "--format", "gradescope"]
-    options = {"capture_output": True, "text": True, "preexec_fn": hide_landlock}
+    options = {"capture_output": True, "text": True, "preexec_fn": hide_landlock, "cwd": tmp_path}
 
     refused = subprocess.run(command, **options)
     assert refused.returncode == 2 and "--unconfined" in refused.stderr and not refused.stdout
