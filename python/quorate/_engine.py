@@ -46,8 +46,19 @@ def _is_in_handler(frame: FrameType | None) -> bool:
     return frame is not None
 
 
-def _cancel_handlers() -> Place | None:
-    """Raises `Cancelled` in each thread that is in a handler. Returns the line of one of them."""
+class _SleepForEver(BaseException):
+    """Stops the thread in which it is raised. No `except` can prevent that, since Python makes the
+    instance before it runs one."""
+
+    _never_released = threading.Lock()
+    _never_released.acquire()
+
+    def __init__(self) -> None:
+        self._never_released.acquire()
+
+
+def _cancel_handlers(exception: type[BaseException] = Cancelled) -> Place | None:
+    """Raises an exception in each thread that is in a handler. Returns the line of one of them."""
     import ctypes
 
     place = None
@@ -55,7 +66,7 @@ def _cancel_handlers() -> Place | None:
         if _is_in_handler(frame):
             place = innermost_place(frame) or place
             ctypes.pythonapi.PyThreadState_SetAsyncExc(
-                ctypes.c_ulong(thread), ctypes.py_object(Cancelled)
+                ctypes.c_ulong(thread), ctypes.py_object(exception)
             )
     return place
 
@@ -72,6 +83,11 @@ def _end_abandoned_handlers() -> None:
             return
         _cancel_handlers()
         time.sleep(0.01)
+
+    # A handler has caught each `Cancelled`, as a bare `except` in a loop does. This comes last,
+    # because a sleeping thread keeps its locks.
+    _cancel_handlers(_SleepForEver)
+    time.sleep(0.1)
 
 
 def refuse_endless(why: str) -> None:

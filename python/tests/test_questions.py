@@ -1,5 +1,8 @@
 """The question that is answered is the question that was asked."""
 
+import subprocess
+import sys
+
 import pytest
 from conftest import ROOT, quorate
 
@@ -89,6 +92,37 @@ def test_an_endless_handler_ends_the_command_with_its_event(loop, write):
     result = quorate("check", path, "-n", 2, "-f", 0, "--budget", "1s", "--require", "no-exception")
     assert result.returncode == 20
     assert "on_message of p1 does not return" in result.stderr and "from p0" in result.stderr
+
+
+STUBBORN = """
+import quorate as q
+
+class Stubborn(q.Protocol):
+    problem = None
+
+    def start(self):
+        self.send(0, 0)
+
+    def on_message(self, sender, message):
+        while True:
+            try:
+                while True:
+                    message += 1
+            except:
+                pass
+
+try:
+    q.run(Stubborn, 2, 0, budget="10ms")
+except q.UnfinishedError:
+    print("given up")
+"""
+
+
+def test_a_program_exits_although_a_handler_catches_its_cancellation(write):
+    file = write(STUBBORN)
+    options = {"capture_output": True, "text": True, "cwd": file.parent}
+    result = subprocess.run([sys.executable, file], **options)
+    assert (result.returncode, result.stdout) == (0, "given up\n"), result
 
 
 def test_a_file_that_never_finishes_loading_is_given_up(write, monkeypatch):
