@@ -397,6 +397,9 @@ impl std::fmt::Display for Stop {
             StopReason::TooManyInitialConfigs => {
                 "there are too many inputs and sets of faulty processes (name some with --inputs)"
             }
+            StopReason::TooManyCrashSets => {
+                "too many sets of processes may crash in one round (take a smaller -n or -f)"
+            }
             StopReason::TooManySilentSteps => "a process has too many states between two messages",
             StopReason::TooManyFlipPatterns => {
                 "there are too many patterns of flipped bits (take a smaller --max-flips)"

@@ -84,6 +84,8 @@ pub enum StopReason {
     EnumerationLimit,
     /// There are more than 65,535 combinations of inputs and faulty sets (network search only).
     TooManyInitialConfigs,
+    /// Too many sets of processes may crash in one round to be enumerated (rounds only).
+    TooManyCrashSets,
     /// A message or state has too many bit-flip patterns to enumerate.
     TooManyFlipPatterns,
     /// A process reaches too many states without sending anything new (saturated search only).

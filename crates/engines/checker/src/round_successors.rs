@@ -76,7 +76,7 @@ impl<R: Rounds> InitialCaseSearcher<'_, '_, R> {
                 }
             }
             if sets.len() > FAULT_SETS_MAX {
-                return Err(StopReason::Memory);
+                return Err(StopReason::TooManyCrashSets);
             }
         }
         sets.sort_unstable_by_key(|set| (set.count_ones(), *set));
@@ -104,7 +104,7 @@ impl<R: Rounds> InitialCaseSearcher<'_, '_, R> {
                 }
             }
             if sets.len() > FAULT_SETS_MAX {
-                return Err(StopReason::Memory);
+                return Err(StopReason::TooManyFlipPatterns);
             }
         }
         sets.sort_by_key(|set| count_flips(set));

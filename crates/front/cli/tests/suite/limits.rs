@@ -34,6 +34,11 @@ fn the_budget_of_a_sweep_makes_no_requirement_vacuous() {
 }
 
 #[test]
+fn too_many_sets_of_crashes_are_not_blamed_on_the_memory() {
+    assert_stops("check flood-set -n 30 -f 10 --memory 1000G", "take a smaller -n or -f");
+}
+
+#[test]
 fn the_memory_ends_a_run() {
     assert_stops("run bracha -n 2000 --memory 100M", "--memory");
 }
