@@ -36,11 +36,11 @@ impl InputFileFormat {
         let file = path.is_file().then(|| quorate_files::open_text(path).ok()).flatten();
         file.and_then(|file| file.take(HEADER_MAX).read_to_end(&mut start).ok());
         let start = String::from_utf8_lossy(&start);
-        if start.chars().take(64).collect::<String>().contains(DRIVE_SCHEMA) {
-            Self::Drive
-        } else if start.trim_ascii_start().starts_with("{\"") && start.contains("\"quorate/trace\"")
-        {
+        let start = start.trim_ascii_start();
+        if start.starts_with("{\"") && start.contains("\"quorate/trace\"") {
             Self::Trace
+        } else if start.starts_with('{') && start.contains(&format!("\"{DRIVE_SCHEMA}\"")) {
+            Self::Drive
         } else {
             Self::Other
         }

@@ -3,7 +3,8 @@
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
-use std::os::unix::fs::symlink;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use quorate_history::Limits;
@@ -16,6 +17,9 @@ use crate::working_folder::{
 
 /// The bytes that are copied between two looks at the limits.
 const CHUNK_BYTES: u64 = 8 << 20;
+
+/// A blank within a word of a shell.
+const ESCAPED_BLANK: &str = r"\ ";
 
 /// The working directory of a node. It lies within a temporary folder, so that `..` is private too.
 pub(crate) struct NodeDisk {
@@ -39,7 +43,7 @@ impl NodeDisk {
                 Entry::InnerLink(target) => symlink(path.join(target), copy)?,
                 Entry::Program => {
                     fs::create_dir_all(copy.parent().unwrap_or(&path))?;
-                    symlink(original, copy)?;
+                    refer_to_program(&original, &copy)?;
                 }
             }
         }
@@ -68,21 +72,32 @@ impl NodeDisk {
                 return OsString::from_iter([option.as_ref(), translated.as_os_str()]);
             }
 
-            // A path may also stand within an argument, as in `DATA=PATH` or a script for `sh -c`.
-            let mut translated = OsString::new();
-            for part in argument.split_inclusive(separates_paths) {
-                let word = part.trim_end_matches(separates_paths);
-                let path = Path::new(word);
-                let is_ours = path.is_absolute() && folder.name_of(path).is_some();
-                match self.translate(folder, path, false).filter(|_| is_ours) {
-                    Some(path) => translated.push(path),
-                    None => translated.push(word),
-                }
-                translated.push(&part[word.len()..]);
-            }
-            translated
+            self.translate_within(folder, argument)
         };
         command.iter().enumerate().map(translate).collect()
+    }
+
+    /// Translates the absolute paths within an argument, as in `DATA=PATH` or a script for `sh -c`.
+    fn translate_within(&self, folder: &WorkingFolder, argument: &str) -> OsString {
+        let mut translated = OsString::new();
+        let mut rest = argument;
+        while !rest.is_empty() {
+            let word = rest.split(separates_paths).next().unwrap_or_default();
+            let written = path_into_folder(folder, rest);
+            match written.and_then(|path| self.translate(folder, &unescaped(path), false)) {
+                Some(path) if written.is_some_and(|path| path.contains(ESCAPED_BLANK)) => {
+                    translated.push(path.to_string_lossy().replace(' ', ESCAPED_BLANK));
+                }
+                Some(path) => translated.push(path),
+                None => translated.push(written.unwrap_or(word)),
+            }
+
+            rest = &rest[written.unwrap_or(word).len()..];
+            let next = rest.trim_start_matches(separates_paths);
+            translated.push(&rest[..rest.len() - next.len()]);
+            rest = next;
+        }
+        translated
     }
 
     /// Returns the path by which a node on this disk finds the user's `path`, if that differs.
@@ -99,6 +114,43 @@ impl NodeDisk {
             None => original.exists().then_some(original),
         }
     }
+}
+
+/// Returns the absolute path into the current folder with which `text` begins, if there is one.
+fn path_into_folder<'t>(folder: &WorkingFolder, text: &'t str) -> Option<&'t str> {
+    if !text.starts_with('/') {
+        return None;
+    }
+
+    // The name of a folder may have blanks, so any separator may be a part of the path.
+    for end in text.match_indices(separates_paths).map(|(at, _)| at).chain([text.len()]) {
+        let path = unescaped(&text[..end]);
+        if folder.name_of(&path).is_some() {
+            return Some(&text[..end]);
+        }
+        if !path.parent().is_some_and(Path::is_dir) {
+            break;
+        }
+    }
+    None
+}
+
+fn unescaped(path: &str) -> PathBuf {
+    path.replace(ESCAPED_BLANK, " ").into()
+}
+
+/// Lets `name` stand for a program of the user. It becomes a script that starts the program, since
+/// `cp` would write through a link. No script can stand for a shared library, so that is linked.
+fn refer_to_program(original: &Path, name: &Path) -> io::Result<()> {
+    let file_name = name.file_name().unwrap_or_default().to_string_lossy();
+    if file_name.split('.').skip(1).any(|ending| ending == "so" || ending == "node") {
+        return symlink(original, name);
+    }
+
+    let parts = original.as_os_str().as_bytes().split(|byte| *byte == b'\'');
+    let quoted = Vec::from_iter(parts).join(br"'\''".as_slice());
+    fs::write(name, [b"#!/bin/sh\nexec '", quoted.as_slice(), b"' \"$@\"\n"].concat())?;
+    fs::set_permissions(name, fs::Permissions::from_mode(0o755))
 }
 
 /// Copies a file with its permissions and its time, by which compilers tell what is up to date.

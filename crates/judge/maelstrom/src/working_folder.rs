@@ -28,7 +28,7 @@ pub(crate) enum Entry {
     Copy,
     /// A link to this path within the node's own copy.
     InnerLink(PathBuf),
-    /// A link to the user's compiled program, which a node runs but does not write to.
+    /// A compiled program of the user, which is too large to be copied, and runs where it is.
     Program,
 }
 
@@ -100,10 +100,19 @@ impl WorkingFolder {
     /// Returns the name that `path` has within the current folder, also if nothing has it yet.
     pub(crate) fn name_of(&self, path: &Path) -> Option<PathBuf> {
         let whole = self.root.join(path);
-        match whole.strip_prefix(&self.root) {
-            Ok(name) if !leaves_folder(name) => Some(name.into()),
-            _ => Some(self.within(whole.parent()?)?.join(whole.file_name()?)),
+
+        // The path may enter the folder through a link or a `..`. What follows is kept as it is,
+        // since a link in the folder has its own name in a copy.
+        let beginnings = Vec::from_iter(whole.ancestors());
+        for beginning in beginnings.into_iter().rev() {
+            let rest = whole.strip_prefix(beginning).ok()?;
+            if !leaves_folder(rest)
+                && let Some(entrance) = self.within(beginning)
+            {
+                return Some(entrance.join(rest).components().collect());
+            }
         }
+        None
     }
 
     /// Returns a sentence for each way in which nodes that run `command` lack files of their own.

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use quorate_history::workloads::{self, InvariantFailure};
 use quorate_history::{
     ConsistencyModel, Content, History, HistoryError, HistoryQuery, InconclusiveReason,
-    InitialValue, Limits, ObjectType, Operation, Outcome, ReadError, StopReason, Violation,
+    InitialValue, Limits, ObjectType, Operation, Outcome, ReadError, StopReason, Value, Violation,
     draw_timeline,
 };
 use serde::{Deserialize, Serialize};
@@ -178,8 +178,9 @@ pub(crate) fn check_run(
         return Verdict::Violated(violation);
     }
 
-    let verdict =
-        check_consistency(workload, model, history, nodes, limits).unwrap_or_else(|bad| {
+    let initial = initial_value(workload, all);
+    let verdict = check_consistency(workload, model, initial, history, nodes, limits)
+        .unwrap_or_else(|bad| {
             Verdict::Violated(WorkloadViolation::new(format!(
                 "the replies do not form a valid history: {bad}"
             )))
@@ -236,20 +237,32 @@ fn check_invariant(history: &History, text: &str, nodes: usize) -> Verdict {
     }
 }
 
+/// Returns the value of a key before its first write. Maelstrom accepts registers that begin with 0
+/// in place of `null`, and no client writes a 0.
+fn initial_value(workload: Workload, all: &[CompletedRequest]) -> InitialValue {
+    let is_read = |value: Json| {
+        let transactions = all.iter().filter_map(|request| request.reply()?["txn"].as_array());
+        transactions.flatten().any(|step| step[0] == "r" && step[2] == value)
+    };
+    if workload != Workload::TxnRwRegister || !is_read(json!(0)) {
+        InitialValue::Default
+    } else if is_read(Json::Null) {
+        InitialValue::Unknown
+    } else {
+        InitialValue::Value(Value::Int(0))
+    }
+}
+
 fn check_consistency(
     workload: Workload,
     model: ConsistencyModel,
+    initial: InitialValue,
     text: &str,
     nodes: usize,
     limits: Limits,
 ) -> Result<Verdict, HistoryError> {
     let question = HistoryQuery {
-        // Maelstrom accepts registers whose initial value is 0.
-        initial: if workload == Workload::TxnRwRegister {
-            InitialValue::Unknown
-        } else {
-            InitialValue::Default
-        },
+        initial,
         consistency: Some(model),
         object: Some(workload.object()),
         limits: Limits {

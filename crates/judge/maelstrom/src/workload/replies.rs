@@ -26,6 +26,8 @@ pub(crate) fn malformed(workload: Workload, completed: &CompletedRequest) -> Opt
     } else if let Some((name, _)) = field.filter(|(name, fits)| !reply.get(name).is_some_and(fits))
     {
         format!("it needs a valid `{name}`")
+    } else if field.is_some_and(|(name, _)| name != "id" && has_float(&reply[name])) {
+        "clients send only integers, and for Maelstrom 3.0 is not 3".into()
     } else if reply.get("msg_id").is_some_and(|id| !id.is_i64() && !id.is_u64()) {
         "its `msg_id` must be an integer, or be left out".into()
     } else {
@@ -52,6 +54,14 @@ fn reply_field(workload: Workload, request: &str) -> Option<(&'static str, JsonT
         (_, "read") => ("value", |_| true),
         _ => return None,
     })
+}
+
+fn has_float(value: &Json) -> bool {
+    match value {
+        Json::Array(elements) => elements.iter().any(has_float),
+        Json::Object(map) => map.values().any(has_float),
+        other => other.is_f64(),
+    }
 }
 
 /// Maelstrom takes `null` for an empty list, which is how Go encodes one, but not for an empty map.

@@ -69,6 +69,15 @@ def echo(body):
     return {"echo": body["echo"], **json.loads(sys.argv[2])}
 
 
+def registers(body):
+    """Keeps registers, whose first value is the argument."""
+    for step in body["txn"]:
+        if step[0] == "w":
+            stored[step[1]] = step[2]
+        step[2] = stored.get(step[1], json.loads(sys.argv[2]))
+    return {"txn": body["txn"]}
+
+
 def slow_echo(body):
     time.sleep(float(sys.argv[2]))
     return {"echo": body["echo"]}
@@ -99,6 +108,7 @@ def floods(_):
         sys.stdout.write("x" * 100_000)
 
 
+stored = {}
 handle = globals()[sys.argv[1].replace("-", "_")]
 while waiting or (line := sys.stdin.readline()):
     message = waiting.pop(0) if waiting else json.loads(line)

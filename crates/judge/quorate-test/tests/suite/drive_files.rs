@@ -120,3 +120,47 @@ fn no_absolute_path_into_the_folder_reaches_the_files_of_the_user() {
         assert_eq!(file_names(&data), ["large", "state"], "{command}");
     }
 }
+
+#[test]
+#[ignore = "needs python3"]
+fn no_other_name_of_the_folder_reaches_the_files_of_the_user() {
+    let above = temp_folder("names");
+    let folder = above.join("my project");
+    fs::create_dir_all(folder.join("bin")).expect("a folder can be made");
+    symlink(&folder, above.join("alias")).expect("a link can be made");
+    let writes = "import os, sys; os.makedirs(sys.argv[1] + '/new/data'); sys.exit(77)";
+    write_file(&folder, "writer.py", writes);
+
+    let above = above.display();
+    for command in [
+        format!(r#"sh -c 'python3 writer.py "{above}/my project"'"#),
+        format!(r#"sh -c 'python3 writer.py {above}/my\ project'"#),
+        format!(r#"env 'DATA={above}/my project' sh -c 'python3 writer.py "$DATA"'"#),
+        format!(r#"sh -c 'python3 writer.py "{above}/my project/bin/.."'"#),
+        format!(r#"sh -c 'python3 writer.py "{above}/alias"'"#),
+        format!("python3 writer.py {above}/alias/var/db"),
+        "python3 writer.py bin/..".into(),
+        "python3 writer.py '../my project'".into(),
+    ] {
+        let output = run_in(&folder, &format!("drive -w echo -n 1 --budget 0s -- {command}"));
+        let printed = format!("{}{}", output.out, output.err);
+        assert!(
+            printed.contains("status: 77") && !printed.contains("not copied"),
+            "{command}: {printed}"
+        );
+        assert_eq!(file_names(&folder), ["bin", "writer.py"], "{command}");
+    }
+}
+
+#[test]
+fn a_node_replaces_no_program_that_is_left_out() {
+    let folder = temp_folder("program");
+    make_large(&folder.join("build"));
+    let program = folder.join("build/it's");
+    fs::copy("/bin/sh", &program).expect("a copy can be made");
+    write_file(&folder, "start", "build/it*s -c 'exit 7'; a=$?; cp start build/it*s; exit 7$a");
+
+    let output = run_in(&folder, "drive -w echo -n 1 --budget 0s -- sh start");
+    assert!(format!("{}{}", output.out, output.err).contains("status: 77"), "{output:#?}");
+    assert!(fs::read(program).ok() == fs::read("/bin/sh").ok());
+}

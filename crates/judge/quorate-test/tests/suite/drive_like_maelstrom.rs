@@ -82,3 +82,14 @@ fn repeatable_read_is_refused_with_both_meanings() {
     assert_says(&output, 2, "--consistency serializable");
     assert_says(&output, 2, "--consistency snapshot-isolation");
 }
+
+#[test]
+#[ignore = "needs python3"]
+fn a_register_begins_with_null_or_0() {
+    let options = "-w txn-rw-register -n 1 --requests 20 --budget 0s";
+    let drive = |first| run_alone(&format!("drive {options} -- NODE registers {first}"));
+    assert_says(&drive("null"), 0, "holds");
+    assert_says(&drive("0"), 0, "holds");
+    assert_says(&drive("-777"), 10, "-777");
+    assert_says(&drive("0.0"), 10, "only integers");
+}
