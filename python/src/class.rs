@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use pyo3::prelude::*;
 use quorate::ballot_certificate::{CertificateFile, Verified};
-use quorate::internal::{ask_unwatched, watched};
+use quorate::internal::{Resources, ask_unwatched, replay_within, watched};
 use quorate::kernel::{Assumption, Timing};
 use quorate::prelude::Max;
 use quorate::question::Bounds;
@@ -177,7 +177,7 @@ impl Class {
         let has_watchdog =
             Python::attach(|py| self.subject.getattr(py, "watchdog")?.is_truthy(py))?;
 
-        self.answer(catalogue, question.model.fifo, |catalogue| {
+        self.answer(catalogue, question.model.fifo, &resources, |catalogue| {
             // The watchdog may abandon the thread, so that gets copies of all that it uses.
             let catalogue = catalogue.clone();
             let question = self.fitted_to_replay(&question)?;
@@ -227,8 +227,9 @@ impl Class {
         trace: &Trace,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         let is_fifo = trace.header.time.as_ref().is_some_and(|time| time.fifo);
-        let replay = |catalogue: &Catalogue| quorate::replay(catalogue, trace);
-        confined(|| self.finished(self.answer(catalogue.clone(), is_fifo, replay)))?
+        let resources = Question::default().start();
+        let replay = |catalogue: &Catalogue| replay_within(catalogue, trace, &resources);
+        confined(|| self.finished(self.answer(catalogue.clone(), is_fifo, &resources, replay)))?
     }
 
     /// Verifies a certificate.
@@ -263,6 +264,7 @@ impl Class {
         &self,
         mut catalogue: Catalogue,
         is_fifo: bool,
+        resources: &Resources,
         work: impl Fn(&Catalogue) -> quorate::Result<Verdict>,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         // On FIFO links, the order in which a handler sends its messages must not be ignored.
@@ -273,7 +275,7 @@ impl Class {
         let mut abandoned = Vec::new();
         loop {
             let mut jobs = Vec::new();
-            let answer = self.attempt(&catalogue, |catalogue| {
+            let answer = self.attempt(&catalogue, resources, |catalogue| {
                 work(catalogue).inspect(|verdict| jobs.clone_from(&verdict.jobs))
             });
             let doubted = lock(&self.session.doubted).take();
@@ -313,6 +315,7 @@ impl Class {
     fn attempt(
         &self,
         catalogue: &Catalogue,
+        resources: &Resources,
         work: impl FnOnce(&Catalogue) -> quorate::Result<Verdict>,
     ) -> Result<(Verdict, Vec<String>), Failure> {
         let verdict = self.supervised(|| work(catalogue))?;
@@ -321,11 +324,11 @@ impl Class {
         let notes = self.conclude(&verdict)?;
 
         if let Some(trace) = verdict.trace() {
-            self.repeat(catalogue, trace)?;
+            self.repeat(catalogue, trace, resources)?;
         }
         for note in &verdict.notes {
             if let Note::Reached { trace: Some(trace), .. } = note {
-                self.repeat(catalogue, trace)?;
+                self.repeat(catalogue, trace, resources)?;
             }
         }
         Ok((verdict, notes))
@@ -387,14 +390,27 @@ impl Class {
     }
 
     /// Repeats a run on plain Python objects. It fails if they take any other step.
-    fn repeat(&self, catalogue: &Catalogue, trace: &Trace) -> Result<(), Failure> {
+    fn repeat(
+        &self,
+        catalogue: &Catalogue,
+        trace: &Trace,
+        resources: &Resources,
+    ) -> Result<(), Failure> {
         let run = Python::attach(|py| {
             py.import("quorate._plain")?.call_method0("PlainRun").map(Bound::unbind)
         })?;
 
         // While it is set, the table of steps hands it each step that the replay takes.
         *lock(&self.session.plain_run) = Some(Arc::new(run));
-        let repeated = self.supervised(|| quorate::replay(catalogue, trace));
+        let repeated = self.supervised(|| {
+            // No step is reused here, so this can take far longer than the search did.
+            replay_within(catalogue, trace, resources).map_err(|error| match error {
+                Error::Unfinished(why) => Error::Unfinished(format!(
+                    "a run was found, but it must be repeated on plain objects, and {why}"
+                )),
+                error => error,
+            })
+        });
         let run = lock(&self.session.plain_run).take();
 
         // A handler that does not return may keep Python's lock for ever.

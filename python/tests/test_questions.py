@@ -94,6 +94,24 @@ def test_an_endless_handler_ends_the_command_with_its_event(loop, write):
     assert "on_message of p1 does not return" in result.stderr and "from p0" in result.stderr
 
 
+def test_the_budget_ends_the_repetition_of_a_run_on_plain_objects():
+    class Slow(q.Rounds):
+        def rounds(self):
+            return 100
+
+        def start(self, value):
+            pass
+
+        def send(self, round):
+            return None
+
+        def receive(self, round, inbox):
+            sum(range(10**5))
+
+    with pytest.raises(q.UnfinishedError, match="time was up"):
+        q.run(Slow, 60, 0, budget="1s")
+
+
 STUBBORN = """
 import quorate as q
 

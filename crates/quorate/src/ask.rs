@@ -141,9 +141,21 @@ pub(crate) fn with_example(asked: Experiment) -> Result<(Experiment, Option<Note
 /// # Errors
 /// If any event differs from the trace.
 pub fn replay(catalogue: &Catalogue, trace: &Trace) -> Result<Verdict> {
+    replay_within(catalogue, trace, &Resources::start(&Budget::default()))
+}
+
+/// Does what [`replay`] does, as a stage of a question that has these resources.
+///
+/// # Errors
+/// Also if it overruns them.
+pub fn replay_within(
+    catalogue: &Catalogue,
+    trace: &Trace,
+    resources: &Resources,
+) -> Result<Verdict> {
     let catalogue = catalogue.clone();
     let trace = trace.clone();
-    watched(&Resources::start(&Budget::default()), move || {
+    watched(resources, move || {
         let evidence = Evidence::of_run(repeat(&catalogue, &trace)?, &Source::Script);
         judge(&evidence.experiment.clone(), &[evidence])
     })

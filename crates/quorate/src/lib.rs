@@ -91,7 +91,9 @@ pub mod internal {
     pub use quorate_catalogue::{Databases, OwnBounds};
     pub use quorate_checker::network::ROUND_BEYOND_BOUNDS;
 
-    pub use crate::ask::{ask_unwatched, judge_observed, overrun_error, script_of, watched};
+    pub use crate::ask::{
+        ask_unwatched, judge_observed, overrun_error, replay_within, script_of, watched,
+    };
     pub use crate::engine::{NetworkRunner, RoundsRunner, erase_inputs};
     pub use crate::experiment::{CALLS_FAIL, REPEAT_REQUESTS};
     pub use crate::question::resources::Resources;
