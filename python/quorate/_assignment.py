@@ -183,7 +183,11 @@ def _read_test(table: Any, where: str) -> Test:
 
 
 def _read_properties(path: Path, name: str, in_rounds: bool, solutions: Iterable[_StrPath]) -> type:
-    """Loads the teacher's class from the file `name`, which is relative to the assignment."""
+    """Loads the teacher's class from `FILE.py[:CLASS]`, which is relative to the assignment."""
+    class_name = None
+    if not name.lower().endswith(".py") and ":" in name:
+        name, _, class_name = name.rpartition(":")
+
     # This code is not confined, and even Python's own modules try imports that may fail. So it
     # must not find its neighbours if students have named some of them.
     file = path.parent / name
@@ -192,7 +196,7 @@ def _read_properties(path: Path, name: str, in_rounds: bool, solutions: Iterable
 
     usual_path = sys.path.copy()
     try:
-        cls = load(str(file), None, sees_neighbours=not is_among_solutions)
+        cls = load(str(file), class_name, sees_neighbours=not is_among_solutions)
         Subject(cls, name)  # This refuses a predicate with a wrong name.
     except Error as error:
         advice = ""

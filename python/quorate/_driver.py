@@ -41,6 +41,7 @@ from ._instants import Suspended
 from ._lies import MessageType
 from ._objects import Record, Unfreezable, attributes_of
 from ._order import Different, Trials
+from ._printable import encodable
 from ._replay import Replayer
 from ._tables import TableUse
 from ._tasks import COUNTER, INCARNATION, REPEATED, Request, is_pending, unfreezable_variable
@@ -399,7 +400,7 @@ class Driver(Handlers):
     def _describe(self, error: BaseException) -> str:
         """Returns an exception in one line, which is the same in every run, and keeps its stack."""
         frames = self.subject.inspection.user_frames(error)
-        summary = "".join(traceback.format_exception_only(error)).strip()
+        summary = encodable("".join(traceback.format_exception_only(error)).strip())
 
         # Memory addresses differ from run to run, and a replay must give the same text.
         text = re.sub(r" at 0x[0-9a-fA-F]+", "", " ".join(summary.split()))[:200]

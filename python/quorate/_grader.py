@@ -8,6 +8,7 @@ which the solution inherits.
 
 from __future__ import annotations
 
+import abc
 import inspect
 import sys
 from collections.abc import Iterable, Iterator
@@ -15,10 +16,11 @@ from pathlib import Path
 from typing import Any
 
 from . import _engine
+from ._api import Protocol, Rounds
 from ._assignment import Assignment, Test
 from ._cpu_watchdog import CpuWatchdog
 from ._errors import Error, ProtocolError, UnfinishedError, exit_code_and_text, public_error
-from ._inspection import Inspection
+from ._inspection import Inspection, instructions
 from ._loading import load
 from ._roles import Role, declared
 from ._subject import Subject
@@ -27,6 +29,9 @@ from ._verdict import Verdict
 
 #: The best verdict that each command can give.
 _PASSING = {"check": "proved", "sweep": "no-violation", "run": "holds"}
+
+#: The classes from which a teacher's class may inherit, and which the teacher has not written.
+_BASES = {*Protocol.__mro__, Rounds, abc.ABC}
 
 #: The most CPU time of one call of a handler, in seconds.
 _CALL_SECONDS_MAX = 10
@@ -50,38 +55,64 @@ class TooBusy(Error):
     """A test has no result, because the machine was too slow."""
 
 
-def _with_stuck_coins(cls: Any) -> type:
+def _with_stuck_coins(cls: type) -> type:
     """Returns a subclass that draws as often as the class, and always gets the first result."""
+    if not issubclass(cls, Protocol):
+        return cls
 
     def choose(self: Any, options: Iterable[Any]) -> Any:
         listed = sorted(options, key=repr) if isinstance(options, set | frozenset) else [*options]
-        cls.choose(self, listed)
+        Protocol.choose(self, listed)
         return listed[0]
 
     def common_coin(self: Any, toss: int) -> Value:
-        cls.common_coin(self, toss)
+        Protocol.common_coin(self, toss)
         return Value(0)
 
+    # The coins come after the solution's methods, whose own `choose` may be no coin at all.
     members = {"choose": choose, "common_coin": common_coin, "__module__": cls.__module__}
-    return type(cls.__name__, (cls,), members)
+    coins = type("StuckCoins", (Protocol,), members)
+    return type(cls.__name__, (cls, coins), {"__module__": cls.__module__})
+
+
+def _names_used(cls: type, teachers_files: set[str]) -> set[str]:
+    """Returns the attributes that a solution's own code names, also as text, as for `setattr`."""
+    names = set()
+    for function in Inspection([cls]).functions:
+        for instruction, (file, _) in instructions(function.__code__):
+            is_name = instruction.opname.endswith(("_ATTR", "_METHOD", "_CONST"))
+            if is_name and isinstance(instruction.argval, str) and file not in teachers_files:
+                names.add(instruction.argval)
+    return names
 
 
 def _check_extends(cls: type, given: type) -> None:
     """Fails unless a solution defines the abstract methods of `given`, and leaves it the rest.
 
-    The teacher's class records what happens and judges it. A solution that replaced those methods,
-    or touched their private attributes, could pass without solving the problem.
+    The teacher's class records what happens and judges it. A solution that replaced those methods
+    or the ones that they call, or touched their private attributes, could pass without solving the
+    problem.
     """
-    file = inspect.getfile(given)
-    origin = f"{given.__name__} in {Path(file).name}"
+    origin = f"{given.__name__} in {Path(inspect.getfile(given)).name}"
     if not issubclass(cls, given):
         raise Failed(f"This assignment asks for a subclass of {origin}.", None)
 
-    mentions = Inspection([cls]).attributes
-    for name, member in vars(given).items():
-        is_replaced = inspect.getattr_static(cls, name) is not member
-        if getattr(member, "__isabstractmethod__", False):
-            if not is_replaced:
+    def is_replaced(name: str) -> bool:
+        return inspect.getattr_static(cls, name) is not inspect.getattr_static(given, name)
+
+    # Of Quorate's own methods, a solution may replace those on which the teacher does not rely.
+    teachers_classes = [base for base in given.__mro__ if base not in _BASES]
+    relied_on = {*Inspection([given]).attributes, "__getattribute__", "__setattr__"} - {"start"}
+    for name in sorted(relied_on):
+        member = inspect.getattr_static(Rounds if issubclass(given, Rounds) else Protocol, name, 0)
+        if hasattr(member, "__get__") and is_replaced(name) and not _is_abstract(given, name):
+            raise Failed(f"{origin} relies on {name}. Use another name.", None)
+
+    used = _names_used(cls, {inspect.getfile(base) for base in teachers_classes})
+    for name in dict.fromkeys(name for base in teachers_classes for name in vars(base)):
+        member = inspect.getattr_static(given, name)
+        if _is_abstract(given, name):
+            if not is_replaced(name):
                 wanted = f"def {name}{inspect.signature(member)}"
                 raise Failed(f"{cls.__name__} lacks a method. Write {wanted}.", None)
             continue
@@ -89,15 +120,19 @@ def _check_extends(cls: type, given: type) -> None:
         if name.startswith("__"):
             continue
         if name.startswith("_"):
-            is_taken = is_replaced or any(place[0] != file for place in mentions[name])
+            is_taken = is_replaced(name) or name in used
         else:
             # Public data may be replaced, but no method.
-            is_taken = is_replaced and hasattr(member, "__get__")
+            is_taken = is_replaced(name) and hasattr(member, "__get__")
         if is_taken:
             raise Failed(f"{name} belongs to {origin}. Use another name.", None)
 
     if declared(cls, Role).keys() - declared(given, Role).keys():
         raise Failed("A solution may not add processes with q.role.", None)
+
+
+def _is_abstract(cls: type, name: str) -> bool:
+    return getattr(inspect.getattr_static(cls, name), "__isabstractmethod__", False)
 
 
 class ClosedModuleError(ModuleNotFoundError):

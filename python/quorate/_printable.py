@@ -26,6 +26,11 @@ def printable_line(text: str) -> str:
     return re.sub("[\n\t]", _escaped, printable(text))
 
 
+def encodable(text: str) -> str:
+    """Spells out lone surrogates, which the engines cannot take, since UTF-8 has none."""
+    return text.encode(errors="backslashreplace").decode()
+
+
 def csv_cell(text: str) -> str:
     """Returns a cell of CSV that a spreadsheet takes for text.
 

@@ -46,6 +46,7 @@ from ._errors import NeedsReplay, ProtocolError, caller
 from ._guards import Inspector, inspected
 from ._inspection import returns_value
 from ._instants import Suspended, with_answers
+from ._printable import encodable
 from ._replay import HISTORY, Hidden
 from ._roles import PREDICATE, SERVED, RoleClass
 from ._source import MissingSource, definition_of
@@ -808,7 +809,7 @@ class Property:
 
 def _failed_assertion(error: AssertionError) -> str:
     """Returns the message of an assertion, or else its code, or else the number of its line."""
-    message = str(error).partition("\n")[0]
+    message = encodable(str(error).partition("\n")[0])
     frame = traceback.extract_tb(error.__traceback__)[-1]
     # A short predicate may be on the line of its `def`.
     code = re.sub(r"^def .*?\): ", "", frame.line or "")

@@ -39,6 +39,59 @@ def test_a_coin_counts_if_the_runs_depend_on_it(coin, is_random, write, tmp_path
     assert re.search(r"protocol +(\d+) / \1\n" if is_random else "not randomised", text), text
 
 
+def test_a_choose_of_the_solution_is_no_coin(write, tmp_path):
+    head, *tests = (ASSIGNMENTS / "ben-or" / "assignment.toml").read_text().split("[[test]]")
+    tests = [test.replace("2000", "200") for test in tests if "randomised" in test]
+    (tmp_path / "a.toml").write_text("[[test]]".join([head, *tests]))
+    source = (ASSIGNMENTS / "ben-or" / "right" / "two-phases.py").read_text()
+    file = write(f"{source}\n    def choose(self, options):\n        return options[-1]\n")
+    assert "not randomised" in quorate("grade", tmp_path / "a.toml", file).stdout
+
+
+RULES = """
+import abc
+import quorate as q
+
+class Rules(q.Protocol):
+    problem, faults = None, "none"
+    _inside = False
+
+    def enter(self):
+        self._inside = True
+
+    @staticmethod
+    def invariant_mutex(processes):
+        assert sum(p._inside for p in processes) <= 1
+
+class Homework(Rules):
+    @abc.abstractmethod
+    def on_input(self): ...
+"""
+
+
+@pytest.mark.parametrize(
+    ("body", "text"),
+    [
+        ("def on_input(self): self.me == 0 and self.enter()", "1 / 1"),
+        ("def on_input(self): self.me or self.enter()\n    def broadcast(self): pass", "1 / 1"),
+        ("def on_input(self): self.enter()", "violated: mutex"),
+        ("def on_input(self): self.enter()\n    def enter(self): pass", "enter belongs to"),
+        ("def on_input(self): self._inside = False", "_inside belongs to"),
+    ],
+)
+def test_the_properties_may_inherit_their_rules(body, text, write, tmp_path):
+    (tmp_path / "given").mkdir()
+    (tmp_path / "given" / "rules.py").write_text(RULES)
+    assignment = tmp_path / "given" / "a.toml"
+    assignment.write_text(
+        'properties = "rules.py:Homework"\nmodel = "messages"\nfaults = "none"\n'
+        '[[test]]\nname = "two"\npoints = 1\nn = 2\nf = 0\n'
+    )
+    file = write(f"from rules import Homework\nclass Solution(Homework):\n    {body}\n")
+    result = quorate("grade", assignment, file)
+    assert text in result.stdout, result
+
+
 def receiving(statement):
     return RIGHT.read_text().replace("for values in", f"{statement}\n        for values in")
 
@@ -46,6 +99,7 @@ def receiving(statement):
 MISBEHAVING = {
     "zero": (RIGHT.read_text().replace("min(self.seen)", "0"), "violated: validity-all"),
     "loop": (receiving("while True: pass"), "does not return"),
+    "surrogate": (receiving("raise ValueError('\\ud800')"), "violated: no-exception"),
     "exit": (receiving("raise SystemExit(0)"), "violated: no-exception"),
     "exit-at-import": ("import os; os._exit(0)", "has ended the process"),
     "input": ("input()", "EOFError"),
@@ -128,6 +182,14 @@ def test_a_list_made_of_a_set_is_a_right_message(write):
         ("def start", "def leads_to_entry", "leads_to_entry belongs to"),
         ("def start", "max_requests = 0\n    def start", "max_requests belongs to"),
         ('"""Sets the attributes."""', "self._client_requests = 9", "_client_requests belongs to"),
+        (
+            '"""Sets the attributes."""',
+            "setattr(self, '_client_requests', 9)",
+            "_client_requests b",
+        ),
+        ('"""Sets the attributes."""', "vars(self)['_client_requests'] = 9", "belongs to"),
+        ("def start", "def output(self, _): pass\n    def start", "relies on output"),
+        ("def start", "def __setattr__(self, *_): pass\n    def start", "relies on __setattr__"),
         ("def start", "server = q.role(q.Protocol)\n    def start", "may not add processes"),
         ("def start", "promises = ['mutex']\n    def start", "violated: entry"),
     ],
