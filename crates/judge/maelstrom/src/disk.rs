@@ -40,6 +40,11 @@ impl NodeDisk {
                 Entry::Folder => fs::create_dir(copy)?,
                 Entry::Copy => copy_file(&original, &copy, limits)
                     .map_err(|why| why.about(&format!("{} cannot be copied:", name.display())))?,
+                // A program may act on the name by which it is started.
+                Entry::InnerLink(target) if folder.is_left_out(target) && is_program(&original) => {
+                    refer_to_program(&original, &copy)?;
+                }
+                Entry::LinkToProgram => symlink(original, copy)?,
                 Entry::InnerLink(target) => symlink(path.join(target), copy)?,
                 Entry::Program => {
                     fs::create_dir_all(copy.parent().unwrap_or(&path))?;
@@ -68,7 +73,12 @@ impl NodeDisk {
         let translate = |(at, argument): (usize, &String)| {
             let (option, value) = split_option(argument);
             let is_program = at == 0 && value.contains('/');
-            if let Some(translated) = self.translate(folder, Path::new(value), is_program) {
+
+            // A script or a list may also begin with a path, and has to be taken apart.
+            let path = Path::new(value);
+            let is_one_path =
+                path.exists() || (path.is_relative() && !value.contains(separates_paths));
+            if is_one_path && let Some(translated) = self.translate(folder, path, is_program) {
                 return OsString::from_iter([option.as_ref(), translated.as_os_str()]);
             }
 
@@ -82,6 +92,10 @@ impl NodeDisk {
         let mut translated = OsString::new();
         let mut rest = argument;
         while !rest.is_empty() {
+            let (lead, start) = rest.split_at(lead_of_path(rest));
+            translated.push(lead);
+            rest = start;
+
             let word = rest.split(separates_paths).next().unwrap_or_default();
             let written = path_into_folder(folder, rest);
             match written.and_then(|path| self.translate(folder, &unescaped(path), false)) {
@@ -110,9 +124,24 @@ impl NodeDisk {
                 (is_started || leaves_folder(path)).then_some(original)
             }
             _ if !leaves_folder(path) => None,
+            // A final slash stays, since a node may append a name to the text.
+            Some(name) if path.as_os_str().as_bytes().ends_with(b"/") => {
+                Some(self.path.join(name).join(""))
+            }
             Some(name) => Some(self.path.join(name)),
             None => original.exists().then_some(original),
         }
+    }
+}
+
+/// Returns the length of what stands before an absolute path at the beginning of `text`: an option
+/// as in `-I/PATH`, or the slashes of a URL as in `file:///PATH`.
+fn lead_of_path(text: &str) -> usize {
+    let letters = |option: &str| option.bytes().take_while(u8::is_ascii_alphabetic).count();
+    let option = text.strip_prefix('-').map_or(0, |option| 1 + letters(option));
+    match text[option..].bytes().take_while(|byte| *byte == b'/').count() {
+        0 => 0,
+        slashes => option + slashes - 1,
     }
 }
 

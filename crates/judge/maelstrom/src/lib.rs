@@ -28,6 +28,7 @@
 //! assert_eq!(plan.requests.len(), 20);
 //! ```
 
+mod big_integers;
 mod diagram_events;
 mod disk;
 mod interruption;

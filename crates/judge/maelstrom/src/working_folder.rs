@@ -28,6 +28,8 @@ pub(crate) enum Entry {
     Copy,
     /// A link to this path within the node's own copy.
     InnerLink(PathBuf),
+    /// A link to a compiled program outside the folder, as a virtual environment has to Python.
+    LinkToProgram,
     /// A compiled program of the user, which is too large to be copied, and runs where it is.
     Program,
 }
@@ -89,6 +91,16 @@ impl WorkingFolder {
 
         folder.choose(Path::new(""), &mut { COPY_MAX })?;
         folder.left_out.sort();
+
+        // A script may name a program that lies deeper than the search for programs goes.
+        for path in named_paths(command).filter(|path| is_program(path)) {
+            if let Some(name) = folder.name_of(path)
+                && folder.is_left_out(&name)
+                && folder.entries.iter().all(|(known, _)| *known != name)
+            {
+                folder.entries.push((name, Entry::Program));
+            }
+        }
         Ok(folder)
     }
 
@@ -199,7 +211,7 @@ impl WorkingFolder {
         let is_link = original.is_symlink();
         let entry = match is_link.then(|| self.within(path)).flatten() {
             Some(target) => Entry::InnerLink(target),
-            None if is_link && is_program(&original) => Entry::Program,
+            None if is_link && is_program(&original) => Entry::LinkToProgram,
             None if found.is_dir() => Entry::Folder,
             None if found.is_file() => Entry::Copy,
             // Sockets, pipes and devices have no content.

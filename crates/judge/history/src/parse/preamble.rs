@@ -8,7 +8,8 @@ use crate::event::HistoryError;
 fn is_comment(line: &str) -> bool {
     let line = line.trim_start();
     // In EDN, `#` also begins a value that is discarded, or the tag of a record.
-    let is_edn = HistoryFormat::of(line) == HistoryFormat::Edn || line.starts_with("#_");
+    let is_edn = HistoryFormat::of(line) == HistoryFormat::Edn
+        || (line.starts_with("#_") && !line.starts_with("#__"));
     !is_edn && (line.starts_with(['#', ';']) || line.starts_with("//"))
 }
 

@@ -11,6 +11,7 @@ use super::{
     CLIENT_DELAY, Client, MaelstromSimulation, RETRY_INTERVAL, START_TIMEOUT, ScheduledEvent,
     SimulationPhase,
 };
+use crate::big_integers;
 use crate::diagram_events::{NodeTraceEventKind, summarise_body};
 use crate::interruption::Interruption;
 use crate::node_process::NodeProcess;
@@ -182,7 +183,7 @@ impl MaelstromSimulation<'_> {
             SimulationPhase::Load => event["number"] = self.clients[client].request.into(),
             SimulationPhase::End => event["final?"] = true.into(),
         }
-        self.history.extend([&event.to_string(), "\n"]);
+        self.history.extend([&big_integers::write(&event), "\n"]);
     }
 
     /// Waits for the nodes to recover, and then makes the final reads, if the workload has any.

@@ -5,6 +5,7 @@ use quorate_history::StopReason;
 use serde_json::{Value as Json, json};
 
 use super::{CLIENT_DELAY, MaelstromSimulation, ScheduledEvent, SimulationPhase};
+use crate::big_integers;
 use crate::diagram_events::{NodeTraceEventKind, summarise_body};
 use crate::disk::NodeDisk;
 use crate::interruption::Interruption;
@@ -120,7 +121,7 @@ impl<'p> MaelstromSimulation<'p> {
 
     fn deliver(&mut self, to: usize, message: &Json) -> Result<(), Interruption> {
         let Some(node) = &mut self.nodes[to] else { return Ok(()) };
-        let text = message.to_string();
+        let text = big_integers::write(message);
         node.send(&text);
         self.messages.extend([&text, "\n"]);
         self.wait_until_idle(to, self.used_timers && message["body"]["type"] != "init")
@@ -171,7 +172,7 @@ impl<'p> MaelstromSimulation<'p> {
     /// Parses a line that a node has printed. The error is the rule of Maelstrom that it breaks.
     fn parse(&self, line: &str) -> Result<Json, &'static str> {
         const FIELDS: &str = "a message has `src`, `dest` and `body`; use standard error for logs";
-        let message: Json = serde_json::from_str(line).map_err(|error| {
+        let message = big_integers::parse(line).map_err(|error| {
             let is_deep = error.to_string().starts_with("recursion limit");
             if is_deep {
                 "values are nested more than 127 deep, which is the limit"

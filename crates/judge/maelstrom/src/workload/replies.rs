@@ -5,6 +5,7 @@ use serde_json::Value as Json;
 
 use super::Workload;
 use super::outcome::CompletedRequest;
+use crate::big_integers::has_float;
 
 /// A check of the type of a JSON value.
 type JsonTypePredicate = fn(&Json) -> bool;
@@ -54,14 +55,6 @@ fn reply_field(workload: Workload, request: &str) -> Option<(&'static str, JsonT
         (_, "read") => ("value", |_| true),
         _ => return None,
     })
-}
-
-fn has_float(value: &Json) -> bool {
-    match value {
-        Json::Array(elements) => elements.iter().any(has_float),
-        Json::Object(map) => map.values().any(has_float),
-        other => other.is_f64(),
-    }
 }
 
 /// Maelstrom takes `null` for an empty list, which is how Go encodes one, but not for an empty map.

@@ -78,6 +78,13 @@ def registers(body):
     return {"txn": body["txn"]}
 
 
+def big_ids(body):
+    """Makes ids of 128 bits, and passes each through a service."""
+    stored["count"] = stored.get("count", 0) + 1
+    call("lin-kv", type="write", key=name, value=2**127 + 10 * stored["count"] + int(name[1:]))
+    return {"id": call("lin-kv", type="read", key=name)["value"]}
+
+
 def slow_echo(body):
     time.sleep(float(sys.argv[2]))
     return {"echo": body["echo"]}

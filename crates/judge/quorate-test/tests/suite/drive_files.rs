@@ -113,6 +113,7 @@ fn no_absolute_path_into_the_folder_reaches_the_files_of_the_user() {
         format!("python3 {writer} {new}"),
         format!("python3 {writer} '$PWD/data/state'"),
         format!("sh -c 'python3 {writer} {state}'"),
+        format!("sh -c '{writer}x; python3 {writer} {state}'"),
     ] {
         let output = run_in(&folder, &format!("drive -w echo -n 1 --budget 0s -- {command}"));
         assert_ne!(output.code, 2, "{output:#?}");
@@ -163,4 +164,28 @@ fn a_node_replaces_no_program_that_is_left_out() {
     let output = run_in(&folder, "drive -w echo -n 1 --budget 0s -- sh start");
     assert!(format!("{}{}", output.out, output.err).contains("status: 77"), "{output:#?}");
     assert!(fs::read(program).ok() == fs::read("/bin/sh").ok());
+}
+
+#[test]
+fn an_argument_changes_only_in_its_paths() {
+    let (folder, elsewhere) = (temp_folder("arguments"), temp_folder("printed"));
+    let printed = elsewhere.join("arguments");
+    write_file(&folder, "print", &format!(r#"echo "$PWD" "$@" > '{}'"#, printed.display()));
+
+    let arguments = "-I@/a file://@/a sqlite:///@/a @/a:@/b --to=@/data/ http://localhost/a/./b/";
+    let given = arguments.replace('@', &folder.display().to_string());
+    run_in(&folder, &format!("drive -w echo -n 1 --budget 0s -- sh print {given}"));
+    let printed = read(printed);
+    let (copy, got) = printed.trim_end().split_once(' ').expect("the folder comes first");
+    assert_ne!(Path::new(copy), folder);
+    assert_eq!(got, arguments.replace('@', copy));
+}
+
+#[test]
+fn a_link_to_a_program_elsewhere_stays_a_link() {
+    let folder = temp_folder("venv");
+    symlink("/bin/sh", folder.join("python")).expect("a link can be made");
+    write_file(&folder, "start", "test -L python && exit 77");
+    let output = run_in(&folder, "drive -w echo -n 1 --budget 0s -- ./python start");
+    assert!(format!("{}{}", output.out, output.err).contains("status: 77"), "{output:#?}");
 }

@@ -93,3 +93,10 @@ fn a_register_begins_with_null_or_0() {
     assert_says(&drive("-777"), 10, "-777");
     assert_says(&drive("0.0"), 10, "only integers");
 }
+
+#[test]
+#[ignore = "needs python3"]
+fn an_integer_keeps_all_its_digits() {
+    let output = run_alone("drive -w unique-ids -n 2 --requests 10 --budget 0s -- NODE big-ids");
+    assert_says(&output, 0, "holds");
+}
