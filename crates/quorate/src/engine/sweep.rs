@@ -350,6 +350,10 @@ impl NetworkRunner<'_> {
         let failures = self.failures(&tally);
         let mut findings = self.counterexamples(&failures, tally.runs, &mut notes);
 
+        // The deadline also ends the runs that are under way, and those judge no liveness.
+        let are_runs_cut_short = tally.unsettled > 0 && experiment.is_time_up();
+        stopped = stopped.or(are_runs_cut_short.then_some(Stop::TIME));
+
         // An earlier test counts only if it has ended, and the sweep has made its runs.
         let mut untested = 0;
         let mut is_test_cut_short = false;
@@ -370,14 +374,13 @@ impl NetworkRunner<'_> {
                 && self.network.scripted.end_time.is_some()
                 && tally.unsettled > 0;
             // With clocks, no other engine looks at liveness, so some run must have judged it.
-            let is_unjudged = required.class.is_liveness()
-                && experiment.clocks().is_some()
-                && tally.unsettled == tally.runs;
-            let finding = if is_incomplete || tally.runs == 0 {
+            let is_unjudged = required.class.is_liveness() && tally.unsettled == tally.runs;
+            let finding = if is_incomplete || tally.runs == 0 || (is_unjudged && are_runs_cut_short)
+            {
                 Finding::Open(OpenReason::Stopped)
             } else if is_pending {
                 Finding::Open(OpenReason::Pending)
-            } else if is_unjudged {
+            } else if is_unjudged && experiment.clocks().is_some() {
                 Finding::Open(OpenReason::Truncated)
             } else if untested >> index & 1 == 1 {
                 // The part of a run that was not examined may have exercised the requirement.

@@ -34,6 +34,11 @@ fn the_budget_of_a_sweep_makes_no_requirement_vacuous() {
 }
 
 #[test]
+fn a_run_that_the_budget_ends_has_not_tested_termination() {
+    assert_stops("sweep flood-set -n 2000 -f 1000 --runs 1 --budget 300ms", "--budget");
+}
+
+#[test]
 fn too_many_sets_of_crashes_are_not_blamed_on_the_memory() {
     assert_stops("check flood-set -n 30 -f 10 --memory 1000G", "take a smaller -n or -f");
 }
