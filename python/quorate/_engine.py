@@ -71,23 +71,21 @@ def _cancel_handlers(exception: type[BaseException] = Cancelled) -> Place | None
     return place
 
 
-@atexit.register
-def _end_abandoned_handlers() -> None:
-    """Waits a moment for handlers that were given up.
+class _LastAtExit:
+    """Stops the handlers that were given up and still run, when Python drops this object.
 
     A Python that shuts down ends each thread that wants its lock, and that aborts the process if
-    the thread has come from Rust.
+    the thread has come from Rust. A sleeping thread keeps its locks, which another function for
+    `atexit` may need, as that of `logging` does. Python drops their arguments after the last one.
     """
-    for _ in range(100):
-        if not any(map(_is_in_handler, sys._current_frames().values())):
-            return
-        _cancel_handlers()
-        time.sleep(0.01)
 
-    # A handler has caught each `Cancelled`, as a bare `except` in a loop does. This comes last,
-    # because a sleeping thread keeps its locks.
-    _cancel_handlers(_SleepForEver)
-    time.sleep(0.1)
+    def __del__(self) -> None:
+        if any(map(_is_in_handler, sys._current_frames().values())):
+            _cancel_handlers(_SleepForEver)
+            time.sleep(0.1)
+
+
+atexit.register(id, _LastAtExit())
 
 
 def refuse_endless(why: str) -> None:

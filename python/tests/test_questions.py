@@ -113,7 +113,10 @@ def test_the_budget_ends_the_repetition_of_a_run_on_plain_objects():
 
 
 STUBBORN = """
+import logging
 import quorate as q
+
+logging.basicConfig(level=logging.INFO, filename="/dev/null")
 
 class Stubborn(q.Protocol):
     problem = None
@@ -125,7 +128,7 @@ class Stubborn(q.Protocol):
         while True:
             try:
                 while True:
-                    message += 1
+                    logging.info("retry")
             except:
                 pass
 
@@ -138,7 +141,7 @@ except q.UnfinishedError:
 
 def test_a_program_exits_although_a_handler_catches_its_cancellation(write):
     file = write(STUBBORN)
-    options = {"capture_output": True, "text": True, "cwd": file.parent}
+    options = {"capture_output": True, "text": True, "cwd": file.parent, "timeout": 300}
     result = subprocess.run([sys.executable, file], **options)
     assert (result.returncode, result.stdout) == (0, "given up\n"), result
 
