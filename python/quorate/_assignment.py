@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import dataclasses
 import difflib
+import inspect
 import json
 import os
 import sys
@@ -197,6 +198,9 @@ def _read_properties(path: Path, name: str, in_rounds: bool, solutions: Iterable
     usual_path = sys.path.copy()
     try:
         cls = load(str(file), class_name, sees_neighbours=not is_among_solutions)
+        # The assignment is tried on this class itself, and the grader looks for missing methods.
+        if inspect.isabstract(cls):
+            cls.__abstractmethods__ = frozenset()  # type: ignore[attr-defined]
         Subject(cls, name)  # This refuses a predicate with a wrong name.
     except Error as error:
         advice = ""

@@ -10,7 +10,9 @@ from __future__ import annotations
 
 import abc
 import inspect
+import itertools
 import sys
+import types
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
@@ -75,15 +77,27 @@ def _with_stuck_coins(cls: type) -> type:
     return type(cls.__name__, (cls, coins), {"__module__": cls.__module__})
 
 
-def _names_used(cls: type, teachers_files: set[str]) -> set[str]:
+def _names_used(inspection: Inspection, teachers_files: set[str]) -> set[str]:
     """Returns the attributes that a solution's own code names, also as text, as for `setattr`."""
     names = set()
-    for function in Inspection([cls]).functions:
+    for function in inspection.functions:
         for instruction, (file, _) in instructions(function.__code__):
             is_name = instruction.opname.endswith(("_ATTR", "_METHOD", "_CONST"))
             if is_name and isinstance(instruction.argval, str) and file not in teachers_files:
                 names.add(instruction.argval)
     return names
+
+
+def _names_relied_on(functions: list[types.FunctionType]) -> set[str]:
+    """Returns the public attributes that the teacher's functions may read from a process."""
+    names = set()
+    for function in functions:
+        for (receiver, _), (instruction, _) in itertools.pairwise(instructions(function.__code__)):
+            # In `self.account.apply` and `json.loads`, the last name is not one of a process.
+            is_of_other = receiver.opname in ("LOAD_ATTR", "LOAD_GLOBAL")
+            if instruction.opname in ("LOAD_ATTR", "LOAD_METHOD") and not is_of_other:
+                names.add(instruction.argval)
+    return {name for name in names if not name.startswith("_")}
 
 
 def _check_extends(cls: type, given: type) -> None:
@@ -101,28 +115,34 @@ def _check_extends(cls: type, given: type) -> None:
         return inspect.getattr_static(cls, name) is not inspect.getattr_static(given, name)
 
     # Of Quorate's own methods, a solution may replace those on which the teacher does not rely.
-    teachers_classes = [base for base in given.__mro__ if base not in _BASES]
-    relied_on = {*Inspection([given]).attributes, "__getattribute__", "__setattr__"} - {"start"}
+    of_teacher = Inspection([given])
+    functions = of_teacher.functions
+    relied_on = {*_names_relied_on(functions), "__getattribute__", "__setattr__"} - {"start"}
     for name in sorted(relied_on):
         member = inspect.getattr_static(Rounds if issubclass(given, Rounds) else Protocol, name, 0)
         if hasattr(member, "__get__") and is_replaced(name) and not _is_abstract(given, name):
             raise Failed(f"{origin} relies on {name}. Use another name.", None)
 
-    used = _names_used(cls, {inspect.getfile(base) for base in teachers_classes})
+    teachers_classes = [base for base in given.__mro__ if base not in _BASES]
+    teachers_files = {function.__code__.co_filename for function in functions}
+    inspection = Inspection([cls])
+    used = _names_used(inspection, teachers_files | set(map(inspect.getfile, teachers_classes)))
     for name in dict.fromkeys(name for base in teachers_classes for name in vars(base)):
         member = inspect.getattr_static(given, name)
         if _is_abstract(given, name):
             if not is_replaced(name):
-                wanted = f"def {name}{inspect.signature(member)}"
+                wanted = f"def {name}{inspect.signature(member) if callable(member) else '(self)'}"
                 raise Failed(f"{cls.__name__} lacks a method. Write {wanted}.", None)
             continue
 
-        if name.startswith("__"):
+        if name.startswith("__") or name == "_abc_impl":
             continue
         if name.startswith("_"):
             is_taken = is_replaced(name) or name in used
+        elif name.isupper():
+            is_taken = is_replaced(name) or name in inspection.assigned - of_teacher.assigned
         else:
-            # Public data may be replaced, but no method.
+            # Other public data is a declaration or a first value, and may be replaced.
             is_taken = is_replaced(name) and hasattr(member, "__get__")
         if is_taken:
             raise Failed(f"{name} belongs to {origin}. Use another name.", None)

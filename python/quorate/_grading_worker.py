@@ -118,13 +118,17 @@ def _code_of_the_grader(assignment: Assignment) -> list[_Binding]:
         members = vars(module).values()
         classes = [member for member in members if isinstance(member, type)]
         owners += [cls for cls in classes if cls.__module__ == module.__name__]
+
+    of_teacher: list[Any] = []
     if assignment.properties:
-        owners += [cls for cls in assignment.properties.__mro__ if cls not in owners]
+        of_teacher += [cls for cls in assignment.properties.__mro__ if cls not in owners]
+        of_teacher.append(sys.modules[assignment.properties.__module__])
 
     bindings: list[_Binding] = []
-    for owner in owners:
+    for owner in [*owners, *of_teacher]:
         for key, value in vars(owner).items():
-            if callable(value) or isinstance(value, types.ModuleType | property):
+            is_constant = key.isupper() and owner in of_teacher
+            if is_constant or callable(value) or isinstance(value, types.ModuleType | property):
                 code = value.__code__ if type(value) is types.FunctionType else None
                 bindings.append((key, owner, value, code))
     return bindings

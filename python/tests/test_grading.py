@@ -52,16 +52,24 @@ RULES = """
 import abc
 import quorate as q
 
-class Rules(q.Protocol):
+FURTHER = 0
+
+class Account:
+    def apply(self):
+        return super().__repr__() and True
+
+class Rules(q.Protocol, abc.ABC):
     problem, faults = None, "none"
+    CAPACITY = 1
     _inside = False
 
     def enter(self):
-        self._inside = True
+        self.account = Account()
+        self._inside = self.account.apply()
 
     @staticmethod
     def invariant_mutex(processes):
-        assert sum(p._inside for p in processes) <= 1
+        assert sum(p._inside for p in processes) <= processes[0].CAPACITY + FURTHER
 
 class Homework(Rules):
     @abc.abstractmethod
@@ -73,7 +81,12 @@ class Homework(Rules):
     ("body", "text"),
     [
         ("def on_input(self): self.me == 0 and self.enter()", "1 / 1"),
-        ("def on_input(self): self.me or self.enter()\n    def broadcast(self): pass", "1 / 1"),
+        ("def on_input(self): self.me or self.enter()\n    def apply(self): pass", "1 / 1"),
+        ("def on_input(self): self.me or self.enter()\n    def __repr__(self): return ''", "1 / 1"),
+        ("def on_input(self): self.enter()\n    CAPACITY = 2", "CAPACITY belongs to"),
+        ("def on_input(self): self.CAPACITY = 2; self.enter()", "CAPACITY belongs to"),
+        ("def on_input(self): self.enter()\nimport rules\nrules.FURTHER = 1", "0 / 1"),
+        ("def start(self): pass", "lacks a method"),
         ("def on_input(self): self.enter()", "violated: mutex"),
         ("def on_input(self): self.enter()\n    def enter(self): pass", "enter belongs to"),
         ("def on_input(self): self._inside = False", "_inside belongs to"),
