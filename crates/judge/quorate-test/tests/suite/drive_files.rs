@@ -170,7 +170,7 @@ fn a_node_replaces_no_program_that_is_left_out() {
 fn an_argument_changes_only_in_its_paths() {
     let (folder, elsewhere) = (temp_folder("arguments"), temp_folder("printed"));
     let printed = elsewhere.join("arguments");
-    write_file(&folder, "print", &format!(r#"echo "$PWD" "$@" > '{}'"#, printed.display()));
+    write_file(&folder, "print", format!(r#"echo "$PWD" "$@" > '{}'"#, printed.display()));
 
     let arguments = "-I@/a file://@/a sqlite:///@/a @/a:@/b --to=@/data/ http://localhost/a/./b/";
     let given = arguments.replace('@', &folder.display().to_string());
