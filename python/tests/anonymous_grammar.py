@@ -365,7 +365,11 @@ def finished_proof(cls, require):
     which has one part. A refusal shows it, and so does any result of a search.
     """
     for budget in "0.5s", "1.5s", "4s", "10s", "30s", "120s":
-        verdict = q.check(cls, all_sizes=True, require=require, budget=budget)
+        try:
+            verdict = q.check(cls, all_sizes=True, require=require, budget=budget)
+        except q.UnfinishedError as error:
+            verdict = error
+            continue
         notes = " ".join(" ".join(verdict.json["notes"]).split())
         assert "the verifier refuses" not in notes, verdict
 
