@@ -96,17 +96,17 @@ impl NodeDisk {
             translated.push(lead);
             rest = start;
 
-            let word = rest.split(separates_paths).next().unwrap_or_default();
-            let written = path_into_folder(folder, rest);
-            match written.and_then(|path| self.translate(folder, &unescaped(path), false)) {
-                Some(path) if written.is_some_and(|path| path.contains(ESCAPED_BLANK)) => {
-                    translated.push(path.to_string_lossy().replace(' ', ESCAPED_BLANK));
-                }
-                Some(path) => translated.push(path),
-                None => translated.push(written.unwrap_or(word)),
+            let path = path_into_folder(folder, rest);
+            let word = path.or(rest.split(separates_paths).next()).unwrap_or_default();
+            if path.is_some()
+                && let Some(copy) = self.translate(folder, &unescaped(word), false)
+            {
+                translated.push(escaped_like(word, copy));
+            } else {
+                translated.push(word);
             }
+            rest = &rest[word.len()..];
 
-            rest = &rest[written.unwrap_or(word).len()..];
             let next = rest.trim_start_matches(separates_paths);
             translated.push(&rest[..rest.len() - next.len()]);
             rest = next;
@@ -166,6 +166,15 @@ fn path_into_folder<'t>(folder: &WorkingFolder, text: &'t str) -> Option<&'t str
 
 fn unescaped(path: &str) -> PathBuf {
     path.replace(ESCAPED_BLANK, " ").into()
+}
+
+/// Escapes the blanks of `path` if `written` has escaped its own.
+fn escaped_like(written: &str, path: PathBuf) -> OsString {
+    if written.contains(ESCAPED_BLANK) {
+        path.to_string_lossy().replace(' ', ESCAPED_BLANK).into()
+    } else {
+        path.into()
+    }
 }
 
 /// Lets `name` stand for a program of the user. It becomes a script that starts the program, since

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use quorate_history::workloads::{self, InvariantFailure};
 use quorate_history::{
     ConsistencyModel, Content, History, HistoryError, HistoryQuery, InconclusiveReason,
-    InitialValue, Limits, ObjectType, Operation, Outcome, ReadError, StopReason, Value, Violation,
+    InitialValue, Limits, ObjectType, Operation, Outcome, ReadError, StopReason, Violation,
     draw_timeline,
 };
 use serde::{Deserialize, Serialize};
@@ -178,9 +178,8 @@ pub(crate) fn check_run(
         return Verdict::Violated(violation);
     }
 
-    let initial = initial_value(workload, all);
-    let verdict = check_consistency(workload, model, initial, history, nodes, limits)
-        .unwrap_or_else(|bad| {
+    let verdict =
+        check_consistency(workload, model, history, nodes, limits).unwrap_or_else(|bad| {
             Verdict::Violated(WorkloadViolation::new(format!(
                 "the replies do not form a valid history: {bad}"
             )))
@@ -237,32 +236,14 @@ fn check_invariant(history: &History, text: &str, nodes: usize) -> Verdict {
     }
 }
 
-/// Returns the value of a key before its first write. Maelstrom accepts registers that begin with 0
-/// in place of `null`, and no client writes a 0.
-fn initial_value(workload: Workload, all: &[CompletedRequest]) -> InitialValue {
-    let is_read = |value: Json| {
-        let transactions = all.iter().filter_map(|request| request.reply()?["txn"].as_array());
-        transactions.flatten().any(|step| step[0] == "r" && step[2] == value)
-    };
-    if workload != Workload::TxnRwRegister || !is_read(json!(0)) {
-        InitialValue::Default
-    } else if is_read(Json::Null) {
-        InitialValue::Unknown
-    } else {
-        InitialValue::Value(Value::Int(0))
-    }
-}
-
 fn check_consistency(
     workload: Workload,
     model: ConsistencyModel,
-    initial: InitialValue,
     text: &str,
     nodes: usize,
     limits: Limits,
 ) -> Result<Verdict, HistoryError> {
     let question = HistoryQuery {
-        initial,
         consistency: Some(model),
         object: Some(workload.object()),
         limits: Limits {
@@ -330,6 +311,17 @@ fn request_numbers(history: &str, lines: impl Iterator<Item = u32>) -> Vec<usize
     events.filter_map(|event| Some(event["number"].as_u64()? as usize)).collect()
 }
 
+/// Returns a transaction in which each read of 0 is one of `null`. Maelstrom accepts either for a
+/// register that was never written, and no client writes a 0.
+fn zero_as_null(mut transaction: Json) -> Json {
+    for step in transaction.as_array_mut().into_iter().flatten() {
+        if step[0] == "r" && step[2] == 0 {
+            step[2] = Json::Null;
+        }
+    }
+    transaction
+}
+
 /// Returns the Jepsen history event for a request: its completion if `answer` is given, otherwise
 /// its invocation.
 pub(crate) fn event(workload: Workload, body: &Json, answer: Option<&RequestOutcome>) -> Json {
@@ -355,6 +347,7 @@ pub(crate) fn event(workload: Workload, body: &Json, answer: Option<&RequestOutc
         ("read", _) => {
             (request, field(if workload == Workload::Broadcast { "messages" } else { "value" }))
         }
+        ("txn", _) if workload == Workload::TxnRwRegister => (request, zero_as_null(field("txn"))),
         ("echo" | "txn", _) => (request, field(request)),
         ("generate", _) => (request, field("id")),
         ("broadcast", _) => (request, body["message"].clone()),

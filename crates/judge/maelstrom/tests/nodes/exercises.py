@@ -70,11 +70,12 @@ def echo(body):
 
 
 def registers(body):
-    """Keeps registers, whose first value is the argument."""
+    """Keeps registers, whose first values are the arguments in turn."""
+    first = [json.loads(text) for text in sys.argv[2:]]
     for step in body["txn"]:
         if step[0] == "w":
             stored[step[1]] = step[2]
-        step[2] = stored.get(step[1], json.loads(sys.argv[2]))
+        step[2] = stored.get(step[1], first[step[1] % len(first)])
     return {"txn": body["txn"]}
 
 

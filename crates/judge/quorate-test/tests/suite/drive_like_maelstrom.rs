@@ -86,11 +86,15 @@ fn repeatable_read_is_refused_with_both_meanings() {
 #[test]
 #[ignore = "needs python3"]
 fn a_register_begins_with_null_or_0() {
-    let options = "-w txn-rw-register -n 1 --requests 20 --budget 0s";
+    // With this seed, the keys 0, 1 and 2 are read before they are written.
+    let options = "-w txn-rw-register -n 1 --requests 20 --budget 0s --seed 26";
     let drive = |first| run_alone(&format!("drive {options} -- NODE registers {first}"));
     assert_says(&drive("null"), 0, "holds");
     assert_says(&drive("0"), 0, "holds");
-    assert_says(&drive("-777"), 10, "-777");
+    assert_says(&drive("0 null"), 0, "holds");
+    for first in ["-777", "0 null -777"] {
+        assert_says(&drive(first), 10, "-777");
+    }
     assert_says(&drive("0.0"), 10, "only integers");
 }
 
