@@ -373,7 +373,6 @@ impl NetworkRunner<'_> {
             let is_pending = required.class.is_liveness()
                 && self.network.scripted.end_time.is_some()
                 && tally.unsettled > 0;
-            // With clocks, no other engine looks at liveness, so some run must have judged it.
             let is_unjudged = required.class.is_liveness() && tally.unsettled == tally.runs;
             let finding = if is_incomplete || tally.runs == 0 || (is_unjudged && are_runs_cut_short)
             {
@@ -381,6 +380,7 @@ impl NetworkRunner<'_> {
             } else if is_pending {
                 Finding::Open(OpenReason::Pending)
             } else if is_unjudged && experiment.clocks().is_some() {
+                // With clocks, no other engine looks at liveness, so some run must have judged it.
                 Finding::Open(OpenReason::Truncated)
             } else if untested >> index & 1 == 1 {
                 // The part of a run that was not examined may have exercised the requirement.
