@@ -31,7 +31,7 @@ use crate::experiment::{Experiment, Required};
 use crate::note::Note;
 use crate::phrase::count;
 use crate::question::Question;
-use crate::run::{Run, Status};
+use crate::run::{Run, Monitored};
 use crate::scope::Scope;
 use crate::statistics::Statistics;
 use crate::work::Work;
@@ -438,15 +438,18 @@ impl Evidence {
         let run = Arc::new(run);
         for (required, status) in &run.requirements {
             let finding = match status {
-                Status::Violated(_) => Finding::Violated(Counterexample {
+                Monitored::Violated(_) => Finding::Violated(Counterexample {
                     run: Arc::clone(&run),
                     ending: CounterexampleKind::Prefix,
                     source: source.clone(),
                 }),
-                Status::Pending(_) => Finding::Open(OpenReason::Pending),
+                Monitored::Pending(_) => Finding::Open(OpenReason::Pending),
                 // The part of the run that was cut off could still violate the requirement.
-                Status::Holds if run.is_truncated() => Finding::Open(OpenReason::Truncated),
-                Status::Holds => Finding::Sampled,
+                Monitored::Holds | Monitored::Vacuous if run.is_truncated() => {
+                    Finding::Open(OpenReason::Truncated)
+                }
+                Monitored::Holds => Finding::Sampled,
+                Monitored::Vacuous => Finding::Vacuous,
             };
             evidence.findings.push((*required, finding));
         }

@@ -77,6 +77,7 @@ mod run;
 mod scope;
 pub mod script;
 mod statistics;
+mod status;
 mod stored;
 mod subject;
 mod task;

@@ -57,7 +57,7 @@ pub struct Run {
     pub(crate) inputs: Vec<Option<Value>>,
     /// The simulator's plan of the run, if that is on a network.
     pub(crate) plan: Option<RunPlan>,
-    pub(crate) requirements: Vec<(Required, Status)>,
+    pub(crate) requirements: Vec<(Required, Monitored)>,
     pub(crate) fired_rules: u64,
     /// Whether a timer fires before a shorter one that its process has set no later.
     pub(crate) misorders_timers: bool,
@@ -70,8 +70,11 @@ pub struct Run {
 
 /// What the monitor of a requirement says at the end of a run.
 #[derive(Clone, Debug)]
-pub(crate) enum Status {
+pub(crate) enum Monitored {
     Holds,
+    /// Nothing in the run could have violated the requirement. Only a run that was asked for is
+    /// examined for that.
+    Vacuous,
     /// Something is still to happen, and is not due yet.
     Pending(Witness),
     Violated(Witness),
@@ -222,15 +225,15 @@ impl Run {
     /// Returns true if the run violates the requirement with this name.
     pub fn violates(&self, name: &str) -> bool {
         self.requirements.iter().any(|(required, status)| {
-            required.name == name && matches!(status, Status::Violated(_))
+            required.name == name && matches!(status, Monitored::Violated(_))
         })
     }
 
     /// Returns why the requirement with this name does not hold, unless it does.
     pub fn witness(&self, name: &str) -> Option<&Witness> {
         match &self.requirements.iter().find(|(required, _)| required.name == name)?.1 {
-            Status::Violated(witness) | Status::Pending(witness) => Some(witness),
-            Status::Holds => None,
+            Monitored::Violated(witness) | Monitored::Pending(witness) => Some(witness),
+            Monitored::Holds | Monitored::Vacuous => None,
         }
     }
 
@@ -309,14 +312,18 @@ impl Run {
         let mut requirements = Vec::new();
         for (required, status) in &self.requirements {
             let outcome = match status {
-                Status::Holds if self.is_truncated() => Outcome::Inconclusive,
-                Status::Holds => Outcome::Holds,
-                Status::Pending(_) => Outcome::Inconclusive,
-                Status::Violated(_) => Outcome::Violated,
+                Monitored::Holds | Monitored::Vacuous if self.is_truncated() => {
+                    Outcome::Inconclusive
+                }
+                Monitored::Holds => Outcome::Holds,
+                Monitored::Vacuous => Outcome::NotTested,
+                Monitored::Pending(_) => Outcome::Inconclusive,
+                Monitored::Violated(_) => Outcome::Violated,
             };
 
             // Any violation decides the run. Only a promised requirement makes it inconclusive.
-            if outcome == Outcome::Violated || (overall == Outcome::Holds && required.promised) {
+            let is_owed = outcome == Outcome::Inconclusive && required.promised;
+            if outcome == Outcome::Violated || (overall == Outcome::Holds && is_owed) {
                 overall = outcome;
             }
 

@@ -63,6 +63,11 @@ impl Task {
         !matches!(self, Self::Run | Self::Sweep)
     }
 
+    /// Returns true if the verdict is about one run.
+    pub(crate) fn is_single_run(self) -> bool {
+        matches!(self, Self::Run | Self::Bivalence(_))
+    }
+
     /// Returns true if the answer is read off the graph of all states. Such a task cannot use a
     /// search that merges states, splits the problem, or follows clocks.
     pub(crate) fn needs_state_graph(self) -> bool {

@@ -26,12 +26,12 @@ const LEGEND: &str = "\"All\" are the processes that follow the protocol, and t 
 pub(super) fn requirements(verdict: &Verdict, colour: bool) -> String {
     let width =
         verdict.requirements.iter().map(|judged| judged.required.name.len()).max().unwrap_or(0);
-    let line = |Judgment { required, outcome, witness, remark, .. }: &Judgment| {
-        let word = coloured(&format!("{:<12}", outcome.word()), *outcome, colour);
+    let line = |judgment: &Judgment| {
+        let Judgment { required, outcome, witness, remark, .. } = judgment;
+        let words = coloured(&format!("{:<12}", verdict.words(judgment)), *outcome, colour);
         let is_single = verdict.asked.question.method == Method::Run;
         let why = witness.as_ref().filter(|_| is_single).map_or(remark, |witness| &witness.because);
-        let here = if verdict.is_promised(required) { "" } else { "(not promised here) " };
-        format!("  {:<width$}  {word}  {here}{why}", required.name).trim_end().to_owned() + "\n"
+        format!("  {:<width$}  {words}  {why}", required.name).trim_end().to_owned() + "\n"
     };
     verdict.requirements.iter().map(line).collect()
 }

@@ -26,8 +26,9 @@ use std::sync::Arc;
 use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload};
 use quorate_kernel::any::{AnyMessage, AnyProtocol, Instrumentation};
 use quorate_kernel::{
-    Faults, Observations as _, Process, Protocol as _, Setup, Timing, Value, Violation,
+    Faults, Observations as _, Problem as _, Process, Protocol as _, Setup, Timing, Value, Violation,
 };
+use quorate_problems::Consensus;
 use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, SystemModel};
 use quorate_simulator::{
     CheckedRun, CounterexampleMinimiser, EnabledEvent, FaultPlanGenerator, MessageOutcome, NEVER,
@@ -39,11 +40,12 @@ use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{Header, TimingAssumptions};
 
 use crate::engine::stuck::what_repeats;
+use crate::engine::termination::TERMINATION;
 use crate::error::{Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
 use crate::note::Note;
-use crate::run::{ProcessSummary, Run, Status, Witness, fault_of};
+use crate::run::{ProcessSummary, Run, Monitored, Witness, fault_of};
 use crate::script::{Event, Moment, Strategy};
 use crate::task::Task;
 use crate::text::text;
@@ -165,9 +167,10 @@ impl<'e> NetworkRunner<'e> {
     /// Simulates a plan, and records its events.
     pub fn record(&self, plan: &RunPlan) -> Run {
         let simulate = |plan| self.instance.as_dyn().recorded(plan, self.recorder());
-        let run = self.conclude(plan, simulate(plan));
+        let exercised = self.exercised_by(plan);
+        let run = self.conclude(plan, simulate(plan), exercised);
         let is_violated =
-            run.requirements.iter().any(|(_, status)| matches!(status, Status::Violated(_)));
+            run.requirements.iter().any(|(_, status)| matches!(status, Monitored::Violated(_)));
         if self.experiment.task != Task::Run || !is_violated || !self.is_unfair(plan, &run) {
             return run;
         }
@@ -177,7 +180,18 @@ impl<'e> NetworkRunner<'e> {
         let finite = RunPlan { cycle_start: None, ..plan.clone() };
         let mut prefix = simulate(&finite);
         prefix.outcome.end.complete = false;
-        self.conclude(plan, prefix)
+        self.conclude(plan, prefix, exercised)
+    }
+
+    /// Returns the set of the requirements that the run of a plan could have violated. It has all
+    /// of them for a counterexample, which is not worth a second simulation, and for a library,
+    /// whose adapter reports what it has exercised.
+    fn exercised_by(&self, plan: &RunPlan) -> u64 {
+        let all = (1 << self.required.len()) - 1;
+        if self.experiment.task != Task::Run || self.experiment.capabilities.has_opaque_states() {
+            return all;
+        }
+        self.simulator().tested(plan, all, self.instance.until)
     }
 
     /// Returns true if a single run holds back for ever what must happen. It is then only the
@@ -223,7 +237,7 @@ impl<'e> NetworkRunner<'e> {
     /// # Errors
     /// If more processes are scripted to fail than may.
     pub(crate) fn observed(&self, ran: SimulatedRun<AnyProtocol>) -> Result<Evidence> {
-        let mut run = self.conclude(&self.plan()?, ran);
+        let mut run = self.conclude(&self.plan()?, ran, u64::MAX);
         if let Some(trace) = &mut run.trace {
             trace.header.observed = true;
         }
@@ -240,8 +254,8 @@ impl<'e> NetworkRunner<'e> {
     }
 
     /// Judges the requirements on a finished simulation of `plan`, and returns the run with its
-    /// trace.
-    fn conclude(&self, plan: &RunPlan, ran: SimulatedRun<AnyProtocol>) -> Run {
+    /// trace. `exercised` is the set of those that the run could have violated.
+    fn conclude(&self, plan: &RunPlan, ran: SimulatedRun<AnyProtocol>, exercised: u64) -> Run {
         let experiment = self.experiment;
         let checked = self.instance.check(&ran);
         let outcome = &checked.outcome;
@@ -252,12 +266,19 @@ impl<'e> NetworkRunner<'e> {
             _ => self.notes(plan, &checked),
         };
 
+        let summary = |who| self.process_summary(who, plan, &ran, outcome);
+        let processes = Vec::from_iter(experiment.everyone().processes().map(summary));
+
+        let has_nothing_to_decide = self.has_nothing_to_decide(&processes);
         let mut requirements = Vec::new();
         for (index, required) in self.required.iter().enumerate() {
-            requirements.push((*required, self.status(&checked, index)));
+            let monitored = match self.monitored(&checked, index) {
+                _ if has_nothing_to_decide && required.name == TERMINATION => Monitored::Vacuous,
+                Monitored::Holds if exercised >> index & 1 == 0 => Monitored::Vacuous,
+                monitored => monitored,
+            };
+            requirements.push((*required, monitored));
         }
-        let summary = |who| self.process_summary(who, plan, &ran, outcome);
-        let processes = experiment.everyone().processes().map(summary).collect();
 
         // The protocol's formula for its cost is about a whole run without faults.
         let is_usual = plan.faults() == 0
@@ -296,16 +317,28 @@ impl<'e> NetworkRunner<'e> {
         run.with_trace(header, ran.events, outcome.done_at)
     }
 
+    /// Returns true for a single run of consensus in which no correct process has an input, and
+    /// nobody has decided. Like a log without requests, it does not exercise termination.
+    fn has_nothing_to_decide(&self, processes: &[ProcessSummary]) -> bool {
+        let experiment = self.experiment;
+        let is_idle = |process: &ProcessSummary| {
+            process.output.is_none() && (process.input.is_none() || process.fault.is_some())
+        };
+        experiment.task == Task::Run
+            && experiment.descriptor.problem == Consensus::NAME
+            && processes.iter().all(is_idle)
+    }
+
     /// Returns what a run says about the requirement with this index.
-    fn status(&self, checked: &CheckedRun, index: usize) -> Status {
+    fn monitored(&self, checked: &CheckedRun, index: usize) -> Monitored {
         let witness_in = |violations: &[(usize, Violation)]| {
             let (_, violation) = violations.iter().find(|(violated, _)| *violated == index)?;
             Some(Witness::new(self.experiment, violation))
         };
         match (witness_in(&checked.violations), witness_in(&checked.undecided)) {
-            (Some(witness), _) => Status::Violated(witness),
-            (None, Some(witness)) => Status::Pending(witness),
-            (None, None) => Status::Holds,
+            (Some(witness), _) => Monitored::Violated(witness),
+            (None, Some(witness)) => Monitored::Pending(witness),
+            (None, None) => Monitored::Holds,
         }
     }
 

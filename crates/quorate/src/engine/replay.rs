@@ -21,7 +21,7 @@ use quorate_fuzzer::Followed;
 use quorate_kernel::{Links, Process};
 use quorate_simulator::{RunPlan, ScheduledRequest};
 use quorate_trace::validator::{CounterexampleKind, validate};
-use quorate_trace::{EventKind, Header, TimingAssumptions, Trace};
+use quorate_trace::{EventKind, Header, Outcome, TimingAssumptions, Trace};
 use serde_json::{Value as Json, json};
 
 use crate::engine::NetworkRunner;
@@ -86,6 +86,11 @@ fn mismatch(experiment: &Experiment, saved: &Trace, repeated: &Trace) -> Option<
         if before.class.is_none() {
             now.class = None;
             now.asks_if_reachable = false;
+        }
+        // Only a run that was asked for is examined for what it has exercised.
+        if now.verdict == Outcome::NotTested && now.name == before.name {
+            now.clone_from(before);
+            footer.verdict = saved.footer.verdict;
         }
     }
     if !experiment.capabilities.trusts_declarations() && saved.header.time.is_some() {

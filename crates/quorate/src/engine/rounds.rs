@@ -24,7 +24,7 @@ use quorate_kernel::{
 };
 use quorate_simulator::semantics::{
     FaultModel, FinishedSynchronousRun, RoundAdversary, RoundSetup, RoundTraceRecorder,
-    check_requirements,
+    before_decision, check_requirements, outputs_to_try, tested_requirements,
 };
 use quorate_trace::text::grouped;
 
@@ -32,10 +32,14 @@ use crate::engine::scripted_adversary::ScriptedAdversary;
 use crate::error::{Error, Result, refuse};
 use crate::experiment::{Experiment, Required, Selection};
 use crate::question::Question;
-use crate::run::{ProcessSummary, Run, Status, Witness, fault_of};
+use crate::run::{ProcessSummary, Run, Monitored, Witness, fault_of};
 use crate::script::Moment;
+use crate::task::Task;
 use crate::verdict::{Note, Survival};
 
+/// The most correct processes, and the most faulty ones, whose decision is varied to learn which
+/// requirements a run has exercised.
+const EXAMINED_MAX: usize = 2;
 /// The most messages of one run.
 const MESSAGES_MAX: u64 = 100_000_000_000;
 /// The most messages of a run whose events are recorded.
@@ -224,6 +228,37 @@ impl<'e> RoundsRunner<'e> {
         })
     }
 
+    /// Returns the set of the requirements that a run with these `inputs` could have violated. It
+    /// has all of them unless the question is about this one run.
+    fn exercised_by(
+        &self,
+        done: &FinishedSynchronousRun<AnyRounds>,
+        inputs: &[Option<Value>],
+    ) -> u64 {
+        let Experiment { task, group, domain, .. } = *self.experiment;
+        let all = (1 << self.monitors.len()) - 1;
+        if task != Task::Run {
+            return all;
+        }
+
+        let (observations, end) = (&done.observations, &done.end);
+        let decisions = group.processes().filter_map(|who| observations.decision(who));
+        let outputs = outputs_to_try(decisions.map(|(output, _)| output), (group, domain));
+        let mut exercised = tested_requirements(&self.monitors, all, (observations, end), &outputs);
+
+        // The correct processes are alike for this purpose, and a large group has thousands.
+        let correct = group.processes().filter(|who| end.correct(*who));
+        let faulty = group.processes().filter(|who| !end.correct(*who));
+        let inputs = erase_inputs(inputs);
+        for who in correct.take(EXAMINED_MAX).chain(faulty.take(EXAMINED_MAX)) {
+            let blank = AnyRounds::observations(&self.config, group);
+            let before = before_decision::<AnyProblem>(blank, (observations, end), &inputs, who);
+            exercised |=
+                tested_requirements(&self.monitors, all & !exercised, (&before, end), &outputs);
+        }
+        exercised
+    }
+
     /// Makes the run that an adversary chooses.
     ///
     /// # Errors
@@ -247,10 +282,13 @@ impl<'e> RoundsRunner<'e> {
             recorder,
         )?;
 
-        let statuses = done.check(&self.monitors).into_iter().map(|checked| {
-            checked.violation.map_or(Status::Holds, |violation| {
-                Status::Violated(Witness::new(experiment, &violation))
-            })
+        let exercised = self.exercised_by(&done, &inputs);
+        let statuses = done.check(&self.monitors).into_iter().zip(0..).map(|(checked, index)| {
+            match checked.violation {
+                Some(violation) => Monitored::Violated(Witness::new(experiment, &violation)),
+                None if exercised >> index & 1 == 0 => Monitored::Vacuous,
+                None => Monitored::Holds,
+            }
         });
         let process = |who: Process| {
             let decision = done.observations.decision(who);

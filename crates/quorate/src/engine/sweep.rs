@@ -379,8 +379,7 @@ impl NetworkRunner<'_> {
                 Finding::Open(OpenReason::Stopped)
             } else if is_pending {
                 Finding::Open(OpenReason::Pending)
-            } else if is_unjudged && experiment.clocks().is_some() {
-                // With clocks, no other engine looks at liveness, so some run must have judged it.
+            } else if is_unjudged {
                 Finding::Open(OpenReason::Truncated)
             } else if untested >> index & 1 == 1 {
                 // The part of a run that was not examined may have exercised the requirement.

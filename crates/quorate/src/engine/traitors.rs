@@ -26,7 +26,7 @@ use crate::experiment::Experiment;
 use crate::note::Note;
 use crate::progress::searching;
 use crate::question::SEARCHED_MAX;
-use crate::run::{Run, Status};
+use crate::run::{Run, Monitored};
 use crate::script::Strategy;
 
 /// The most random runs, and their most events, in which a harmful lie is looked for.
@@ -127,7 +127,7 @@ fn worst_traitors(experiment: &Experiment) -> Vec<Process> {
 /// Returns true if a run violates a promised requirement.
 fn breaks_a_promise(run: &Run) -> bool {
     let mut statuses = run.requirements.iter();
-    statuses.any(|(required, status)| required.promised && matches!(status, Status::Violated(_)))
+    statuses.any(|(required, status)| required.promised && matches!(status, Monitored::Violated(_)))
 }
 
 impl NetworkRunner<'_> {

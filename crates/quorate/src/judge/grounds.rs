@@ -28,12 +28,12 @@
 
 use quorate_catalogue::coverage::Covered;
 use quorate_kernel::any::is_no_panic;
-use quorate_trace::Outcome;
 
 use super::proofs::{proves_within_bounds, settles};
 use crate::evidence::{Counterexample, Evidence, Explored, Finding, OpenReason};
 use crate::experiment::{Experiment, Required};
 use crate::phrase::count;
+use crate::status::Status;
 use crate::task::Task;
 use crate::verdict::{Judgment, Proof, bounds_of_search};
 
@@ -60,18 +60,16 @@ impl<'e> Grounds<'_, 'e> {
     pub(super) fn judgment(&self, required: &Required) -> Judgment {
         let name = required.name;
         if let Some(violation) = self.violations.iter().find(|found| found.required.name == name) {
-            return Judgment {
-                required: *violation.required,
-                outcome: Outcome::Violated,
-                witness: violation.counterexample.run.witness(name).cloned(),
-                remark: violation.counterexample.source.to_string(),
-            };
+            let witness = violation.counterexample.run.witness(name).cloned();
+            let remark = violation.counterexample.source.to_string();
+            let judgment = Judgment::new(self.asked, *violation.required, Status::Violated, remark);
+            return Judgment { witness, ..judgment };
         }
 
-        let (mut outcome, mut remark) = self.without_violation(required);
+        let (mut status, mut remark) = self.without_violation(required);
         // Who asks for all ballots wants a proof, so a mere lack of counterexamples is no answer.
-        if outcome == Outcome::NoViolation && self.asked.task == Task::AllBallots {
-            outcome = Outcome::Inconclusive;
+        if status == Status::Tested && self.asked.task == Task::AllBallots {
+            status = Status::Open;
             remark = format!("no violation {remark}");
         }
 
@@ -82,12 +80,12 @@ impl<'e> Grounds<'_, 'e> {
         let unfinished_run =
             self.evidence.iter().find(is_pending).and_then(|evidence| evidence.example.as_ref());
         let witness = unfinished_run.and_then(|run| run.witness(name).cloned());
-        Judgment { required: *required, outcome, witness, remark }
+        Judgment { witness, ..Judgment::new(self.asked, *required, status, remark) }
     }
 
     /// Returns the proof of each requirement that is judged to be proved.
     pub(super) fn proofs(&self, judgments: &[Judgment]) -> Vec<Proof<'e>> {
-        let proved = judgments.iter().filter(|judgment| judgment.outcome == Outcome::Proved);
+        let proved = judgments.iter().filter(|judgment| judgment.status == Status::Proved);
         proved.filter_map(|judgment| self.proof(&judgment.required)).collect()
     }
 
@@ -128,20 +126,20 @@ impl<'e> Grounds<'_, 'e> {
         within_bounds.min_by_key(|(evidence, _)| evidence.ballots().is_none()).and_then(as_proof)
     }
 
-    /// Returns the outcome of a requirement that has no counterexample, and what it rests on.
-    fn without_violation(&self, required: &Required) -> (Outcome, String) {
+    /// Returns the status of a requirement that has no counterexample, and what it rests on.
+    fn without_violation(&self, required: &Required) -> (Status, String) {
         // No requirement is evaluated after a panic, so the runs that go on from one are unknown.
         if self.violations.iter().any(|violation| is_no_panic(violation.required.name)) {
-            return (Outcome::Inconclusive, "not judged after a handler has failed".into());
+            return (Status::Open, "not judged after a handler has failed".into());
         }
 
         if let Some(proof) = self.proof(required) {
             return match proof.evidence.vacuity(required) {
-                Some(cause) => (Outcome::NotTested, cause),
+                Some(cause) => (Status::NotExercised, cause),
                 None if self.asked.capabilities.lacks_source => {
-                    (Outcome::NotTested, "some source code is missing".into())
+                    (Status::NotExercised, "some source code is missing".into())
                 }
-                None => (Outcome::Proved, proof.evidence.extent(required)),
+                None => (Status::Proved, proof.evidence.extent(required)),
             };
         }
 
@@ -164,21 +162,21 @@ impl<'e> Grounds<'_, 'e> {
             return self.without_runs(&statements);
         }
         if let Some(cause) = self.vacuity(required) {
-            return (Outcome::NotTested, cause);
+            return (Status::NotExercised, cause);
         }
         self.without_proof(required, search.map(|(evidence, _)| *evidence), is_sampled)
     }
 
-    /// Returns the outcome of a requirement that holds in a `search` which is no proof, or in
+    /// Returns the status of a requirement that holds in a `search` which is no proof, or in
     /// random runs, or in both.
     fn without_proof(
         &self,
         required: &Required,
         search: Option<&Evidence>,
         is_sampled: bool,
-    ) -> (Outcome, String) {
-        if is_sampled && matches!(self.asked.task, Task::Run | Task::Bivalence(_)) {
-            return (Outcome::Holds, String::new());
+    ) -> (Status, String) {
+        if is_sampled && self.asked.task.is_single_run() {
+            return (Status::Tested, String::new());
         }
         // Random runs toss fair coins, so they say nothing of liveness against an adversary's.
         let needs_other_coins =
@@ -201,11 +199,11 @@ impl<'e> Grounds<'_, 'e> {
         if is_sampled {
             parts.push(format!("in {}", count(self.random_runs(required), "random run")));
         }
-        (Outcome::NoViolation, parts.join(", and "))
+        (Status::Tested, parts.join(", and "))
     }
 
-    /// Returns the outcome of a requirement that no engine has seen to hold.
-    fn without_runs(&self, statements: &[Statement<'e>]) -> (Outcome, String) {
+    /// Returns the status of a requirement that no engine has seen to hold.
+    fn without_runs(&self, statements: &[Statement<'e>]) -> (Status, String) {
         // A saturated search leaves open whatever is not monotone. That is worth saying only if no
         // other engine has looked at the requirement.
         for (evidence, finding) in statements {
@@ -217,27 +215,31 @@ impl<'e> Grounds<'_, 'e> {
         }
 
         if statements.iter().any(|(_, finding)| matches!(finding, Finding::Vacuous)) {
-            return (Outcome::NotTested, "no run contained anything it applies to".into());
+            let remark = if self.asked.task.is_single_run() {
+                "not exercised by this run"
+            } else {
+                "no run contained anything it applies to"
+            };
+            return (Status::NotExercised, remark.into());
         }
         self.inconclusive(None)
     }
 
-    /// Returns the outcome of a requirement that stays open. Without a `reason`, the work has ended
+    /// Returns the status of a requirement that stays open. Without a `reason`, the work has ended
     /// too early.
-    fn inconclusive(&self, reason: Option<OpenReason>) -> (Outcome, String) {
+    fn inconclusive(&self, reason: Option<OpenReason>) -> (Status, String) {
         let unfinished =
             if self.violations.is_empty() { OpenReason::Stopped } else { OpenReason::Preempted };
         let reason = reason.unwrap_or(unfinished);
-        let outcome = if reason.is_untested() { Outcome::NotTested } else { Outcome::Inconclusive };
-        (outcome, reason.to_string())
+        let status = if reason.is_untested() { Status::NotExercised } else { Status::Open };
+        (status, reason.to_string())
     }
 
     /// Returns why no run of any engine could have violated a custom requirement, if that is so.
-    /// A single run is not expected to exercise everything.
     fn vacuity(&self, required: &Required) -> Option<String> {
         let coverage =
             Vec::from_iter(self.evidence.iter().filter_map(|evidence| evidence.covered.as_ref()));
-        if !required.is_own || self.asked.task == Task::Run || coverage.is_empty() {
+        if !required.is_own || coverage.is_empty() {
             return None;
         }
         Covered::from_iter(coverage).vacuity(self.asked, required.name)

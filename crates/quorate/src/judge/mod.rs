@@ -53,6 +53,7 @@ pub use self::verdict::Verdict;
 use crate::error::Result;
 use crate::evidence::{Evidence, Finding, OpenReason, Source, Stop};
 use crate::experiment::{Experiment, Required, Unclaimed};
+use crate::status::Status;
 use crate::task::Task;
 use crate::verdict::{Extent, Judgment, Note, Proof, Report, Statistics};
 
@@ -127,6 +128,15 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
     } else {
         report.cut_short = cut_short(evidence);
         report.proof = bounded_proof.map(|proof| proof.evidence.experiment.clone());
+    }
+
+    // Whether a run keeps to the assumptions of the protocol depends on its script too.
+    for index in 0..report.requirements.len() {
+        let Judgment { required, status, .. } = report.requirements[index];
+        let is_excused = !report.is_promised(&required) && !required.asks_if_reachable;
+        if status == Status::Violated && is_excused {
+            report.requirements[index].set_status(asked, Status::OutsideAssumption);
+        }
     }
 
     // Of all searches, the verdict describes the one that its first line rests on.
@@ -294,7 +304,7 @@ fn withdraw_ambiguous(asked: &Experiment, judgments: &mut [Judgment]) {
             condition.name == judgment.required.name && condition.ambiguous.get().is_some()
         });
         if is_ambiguous && judgment.outcome != Outcome::Violated {
-            judgment.outcome = Outcome::Inconclusive;
+            judgment.set_status(asked, Status::Open);
         }
     }
 }
@@ -320,6 +330,12 @@ fn weakest_outcome(asked: &Experiment, judgments: &[Judgment]) -> Outcome {
         }
     }
 
+    // A single run may exercise nothing, and is the answer all the same.
+    let is_unexercised = |judgment: &Judgment| judgment.status == Status::NotExercised;
+    if asked.task == Task::Run && judgments.iter().any(is_unexercised) {
+        return Outcome::Holds;
+    }
+
     // Nothing counts, so nothing has been shown.
     if judgments.iter().any(|judgment| judgment.outcome == Outcome::NotTested) {
         Outcome::NotTested
@@ -338,8 +354,11 @@ fn counts_for_verdict(asked: &Experiment, judgment: &Judgment, is_alone: bool) -
 
     match judgment.outcome {
         // A standard problem has many requirements, and a protocol need not give each something to
-        // judge. A custom requirement was written for this protocol, and must be tested.
-        Outcome::NotTested => required.is_own && !is_library,
+        // judge. Nor need a single run. But what the user has named or written must be tested.
+        Outcome::NotTested => {
+            let is_named = !asked.question.subject.require.is_empty();
+            is_named || required.is_own && !is_library && asked.task != Task::Run
+        }
         // A single run has ended before liveness was due. That is fine if nobody has promised it,
         // or if the run was asked to stay undecided.
         Outcome::Inconclusive if judgment.witness.is_some() => {

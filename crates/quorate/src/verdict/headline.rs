@@ -29,7 +29,7 @@ use quorate_trace::Outcome;
 
 use crate::note::except_for;
 use crate::phrase::{count, each};
-use crate::verdict::{AllSizes, Note, Report};
+use crate::verdict::{AllSizes, Note, Report, Status};
 
 /// The most characters of the first line.
 const WIDTH: usize = 100;
@@ -194,8 +194,7 @@ impl Report {
     pub(super) fn claims(&self) -> Vec<String> {
         if let Some(broken) = self.violation() {
             let name = broken.required.name;
-            // A requirement that only asks whether something can happen is no promise to break.
-            if self.is_promised(&broken.required) || broken.required.asks_if_reachable {
+            if broken.status == Status::Violated {
                 return vec![format!(": {name}")];
             }
             return vec![format!(" (not promised here): {name}"), format!(" (unpromised): {name}")];

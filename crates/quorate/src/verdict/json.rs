@@ -247,7 +247,8 @@ fn histogram(histogram: &Histogram, scale: f64) -> Json {
 }
 
 /// Describes the outcome of one requirement. Only a violation has a witness.
-fn judgment(report: &Report, Judgment { required, outcome, witness, remark }: &Judgment) -> Json {
+fn judgment(report: &Report, judgment: &Judgment) -> Json {
+    let Judgment { required, status, outcome, witness, remark } = judgment;
     let witness = match witness {
         Some(witness) if *outcome == Outcome::Violated => {
             let processes = Json::from_iter(witness.processes.iter().map(|id| format!("p{id}")));
@@ -262,6 +263,8 @@ fn judgment(report: &Report, Judgment { required, outcome, witness, remark }: &J
         "name": required.name,
         "promised": report.is_promised(required),
         "verdict": outcome.word(),
+        "status": status.name(),
+        "words": report.words(judgment),
         "witness": witness,
     })
 }

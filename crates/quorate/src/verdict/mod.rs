@@ -58,6 +58,7 @@ pub use crate::scope::{Dimension, Gap, Limit};
 pub use crate::statistics::{
     AllSizes, JobOutcome, JobRecord, SearchStatistics, SizeStatus, Statistics, SweepStatistics,
 };
+pub use crate::status::Status;
 pub use crate::work::Work;
 
 /// The contents of a [`Verdict`](crate::Verdict).
@@ -98,7 +99,9 @@ pub struct Report {
 pub struct Judgment {
     /// The requirement that is judged.
     pub required: Required,
-    /// The requirement's outcome.
+    /// What is known of the requirement.
+    pub status: Status,
+    /// The outcome that a verdict on this requirement alone would have, given its status.
     pub outcome: Outcome,
     /// What violates the requirement, or what is still to happen at the end of a single run.
     pub witness: Option<Witness>,
@@ -110,6 +113,11 @@ impl Report {
     /// Returns the violation that the verdict's run shows.
     pub fn violation(&self) -> Option<&Judgment> {
         self.requirements.get(self.shown?)
+    }
+
+    /// Returns the words for the status of one of the requirements, such as `not tested`.
+    pub fn words(&self, judgment: &Judgment) -> &'static str {
+        judgment.status.words(self.asked.task.is_single_run())
     }
 
     /// Returns the names of the requirements with this outcome.
@@ -232,7 +240,10 @@ impl Report {
         }
 
         self.notes = self.premises();
-        if let Some(run) = &self.run {
+        // Beside a proof, the run is a mere example that is not drawn.
+        if let Some(run) = &self.run
+            && self.is_about_its_run()
+        {
             self.notes.extend(run.notes.iter().cloned());
         }
 
@@ -267,6 +278,13 @@ impl Report {
         if let Some(trace) = self.run.as_mut().and_then(|run| Arc::make_mut(run).trace.as_mut()) {
             trace.header.reproduce = reproduce;
         }
+    }
+
+    /// Returns true if the verdict shows its run, so that the notes on that run belong to it.
+    fn is_about_its_run(&self) -> bool {
+        self.shown.is_some()
+            || self.asked.task.is_single_run()
+            || self.asked.question.search.weakest_bound
     }
 
     fn add_job(&mut self, job: &Evidence) {
@@ -385,6 +403,10 @@ impl Report {
             && correct.iter().all(|(_, has_input)| !has_input)
     }
 
+    fn is_termination_unexercised(&self) -> bool {
+        self.asked.task.is_single_run() && self.names(Outcome::NotTested).contains(&"termination")
+    }
+
     /// Returns true for a run in which a link between two correct processes is cut for ever.
     fn has_lasting_partition(&self) -> bool {
         let correct = self.correct_processes();
@@ -491,12 +513,12 @@ impl Report {
 
         let is_undecided = subject.descriptor.problem == Consensus::NAME
             && self.violation().is_some_and(Judgment::is_tested_liveness);
-        if is_undecided {
+        if self.has_no_proposer() && (is_undecided || self.is_termination_unexercised()) {
+            notes.push(Note::NoProposer);
+        } else if is_undecided {
             let mut without_input = self.correct_processes();
             without_input.retain(|(_, has_input)| !has_input);
-            if self.has_no_proposer() {
-                notes.push(Note::NoProposer);
-            } else if !without_input.is_empty() {
+            if !without_input.is_empty() {
                 let processes = without_input.into_iter().map(|(process, _)| process);
                 notes.push(Note::NoInput(subject.names.list(processes)));
             }
@@ -506,6 +528,22 @@ impl Report {
 }
 
 impl Judgment {
+    /// Creates a judgment without a witness.
+    pub(crate) fn new(
+        asked: &Experiment,
+        required: Required,
+        status: Status,
+        remark: String,
+    ) -> Self {
+        let outcome = status.outcome(asked.task.is_single_run());
+        Self { required, status, outcome, witness: None, remark }
+    }
+
+    pub(crate) fn set_status(&mut self, asked: &Experiment, status: Status) {
+        self.status = status;
+        self.outcome = status.outcome(asked.task.is_single_run());
+    }
+
     /// Returns true for a liveness requirement, unless no run could have violated it.
     fn is_tested_liveness(&self) -> bool {
         self.required.class.is_liveness() && self.outcome != Outcome::NotTested

@@ -34,7 +34,7 @@ use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 use crate::phrase::{abridged, assumed, count, each};
 use crate::question::{Max, Method};
 use crate::task::Task;
-use crate::verdict::{Judgment, Report, clock_faults};
+use crate::verdict::{Judgment, Report, Status, clock_faults};
 
 /// The most requirements that hold for which the answer also gives their definitions.
 const DEFINED_MAX: usize = 3;
@@ -130,6 +130,7 @@ impl Line {
 
 /// Requirements that share a line, because they have the same outcome for the same reason.
 struct SameOutcome<'r> {
+    status: Status,
     outcome: Outcome,
     /// What the outcome rests on, such as `in all 20 states`. It may be empty.
     remark: &'r str,
@@ -461,9 +462,14 @@ impl Report {
                 let is_same = |group: &&mut SameOutcome<'_>| {
                     group.outcome == outcome && group.remark == remark
                 };
+                // A label has no room to say that a violation breaks no promise.
+                let status = match judgment.status {
+                    Status::OutsideAssumption => Status::Violated,
+                    status => status,
+                };
                 match groups.iter_mut().find(is_same) {
                     Some(group) => group.names.push(name),
-                    None => groups.push(SameOutcome { outcome, remark, names: vec![name] }),
+                    None => groups.push(SameOutcome { status, outcome, remark, names: vec![name] }),
                 }
             }
         }
@@ -477,18 +483,12 @@ impl Report {
 
         // A user who has named a requirement must learn that it was not tested, even with -q.
         let question = &self.asked.question;
-        let are_named = question.method != Method::Run && !question.subject.require.is_empty();
+        let are_named = !question.subject.require.is_empty();
         let must_tell_untested = self.outcome == Outcome::NotTested || are_named;
 
         let mut lines = Vec::new();
-        for SameOutcome { outcome, remark, names } in &groups {
-            let label = match outcome {
-                Outcome::NoViolation if self.statistics.runs > 0 => "tested",
-                Outcome::NoViolation => "not proved",
-                Outcome::NotTested => "not tested",
-                Outcome::Inconclusive => "open",
-                _ => outcome.word(),
-            };
+        for SameOutcome { status, outcome, remark, names } in &groups {
+            let label = status.words(self.asked.task.is_single_run());
             let reason = match outcome {
                 _ if remark.is_empty() => String::new(),
                 Outcome::NoViolation => format!(": no violation {remark}"),
