@@ -227,6 +227,8 @@ class CheckOptions(RunOptions, total=False):
     probabilities: int
     #: Whether to switch off partial-order reduction.
     no_reduction: bool
+    #: Whether to search one group, even if a theorem for all sizes answers the question.
+    no_theorem: bool
     #: Whether to switch off symmetry reduction.
     no_symmetry: bool
     #: Whether to compare states by fingerprints of 128 bits, instead of 64.

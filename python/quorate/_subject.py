@@ -342,8 +342,8 @@ class Subject(Declaration):
         return driver
 
     def admit_to_all_sizes(self) -> None:
-        """Lets a check try the proof for all sizes and ballots, if that covers the problem."""
-        if self.problem == "consensus" and not self.in_rounds:
+        """Lets a check try the proof for all sizes and ballots, which says itself what it lacks."""
+        if not self.in_rounds:
             self.anonymous = self._machine
 
     def _machine(self, values: int, settings: list[tuple[str, str]]) -> Machine | str:

@@ -69,5 +69,5 @@ pub(crate) fn anonymous_code(session: Arc<Session>, make: Py<PyAny>) -> Anonymou
         let machine = made.ok_or(STOPPED)??;
         Ok(Box::new(PythonMachine { session: Arc::clone(&session), machine, value_count }))
     };
-    AnonymousCode { machine: Arc::new(machine), is_declared: false }
+    AnonymousCode { machine: Arc::new(machine) }
 }

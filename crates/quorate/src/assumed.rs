@@ -12,10 +12,12 @@
 
 use std::fmt::{self, Display};
 
+use quorate_catalogue::capabilities::Origin;
 use quorate_kernel::Assumption;
 use quorate_trace::text::{ms_text, plural};
 
-use crate::phrase::assumed;
+use crate::experiment::Experiment;
+use crate::phrase::{assumed, each};
 
 /// Something that a proof takes for granted. It displays as a clause, such as `clocks are exact`.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -197,8 +199,8 @@ impl Display for Assumed {
             }
             Self::FairLoss => out.write_str("a message that is sent again and again arrives"),
             Self::Turns => out.write_str(
-                "the network settles, one process at a time keeps trying, and its timers wait for \
-                 all answers (else: quorate run paxos-duel)",
+                "in the end the network is timely, and one process tries alone with long enough \
+                 timeouts",
             ),
             Self::StrongDetector => out.write_str(
                 "in the end some correct process is no longer suspected, and a message waits until \
@@ -210,6 +212,43 @@ impl Display for Assumed {
             Self::Guarantee(text) => out.write_str(text),
         }
     }
+}
+
+/// Says how the user of a protocol accepts some `rules` of the model, so that a proof may need
+/// them.
+pub(crate) fn acceptance(asked: &Experiment, rules: &[Assumption]) -> String {
+    let capabilities = &asked.capabilities;
+    let options = Option::<Vec<_>>::from_iter(rules.iter().copied().map(option_for));
+    if let Some(options) = options.filter(|_| capabilities.origin != Origin::User) {
+        return format!("add {}", options.join(" "));
+    }
+
+    if capabilities.handler_cost > 1 {
+        let names = each(rules, ", ", |rule| format!("{:?}", Assumed::Rule(*rule).name()));
+        format!("write assumes = [{names}] in the class")
+    } else {
+        let names = each(rules, ", ", |rule| format!("Assumption::{rule:?}"));
+        format!("write assumes: &[{names}] in its Description")
+    }
+}
+
+/// Returns the option with which a question chooses a rule of the model, if there is one.
+fn option_for(rule: Assumption) -> Option<&'static str> {
+    Some(match rule {
+        Assumption::NoDuplicates => "--assume no-duplicates",
+        Assumption::Fifo => "--fifo",
+        Assumption::NoRestarts => "--assume crash-stop",
+        Assumption::NoPauses => "--clocks pause=0",
+        Assumption::NoDrift => "--clocks drift=0",
+        Assumption::DistinctReadings => "--clocks resolution=0",
+        Assumption::NoClockJumps => "--clocks jump=0",
+        Assumption::BootTogether => "--clocks boots=0",
+        Assumption::NoRepeatedRequests => "--set repeat_requests=0",
+        Assumption::NoFailedCalls => "--set calls_fail=0",
+        Assumption::ImmediateSelfMessages | Assumption::AllRequests | Assumption::RandomChoices => {
+            return None;
+        }
+    })
 }
 
 /// Something of which a proof covers any number or any choice. It displays as a plural noun.

@@ -9,7 +9,7 @@
 //! no budget, files or labels.
 
 use std::fmt::Display;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use quorate_catalogue::Catalogue;
 pub use quorate_checker::network::RealBallotSearch;
@@ -24,7 +24,6 @@ use crate::engine::NetworkRunner;
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Stop};
 use crate::experiment::Experiment;
-use crate::note::Note;
 use crate::phrase::assumed;
 use crate::question::{Method, Question};
 use crate::scope::Limit;
@@ -52,28 +51,20 @@ pub struct Verified {
     pub real: RealBallotSearch,
 }
 
-/// Writes the certificate among the evidence to the file that the question names, if it names one.
-/// Returns the note that says what was done.
-pub(crate) fn write(asked: &Experiment, evidence: &[Evidence]) -> Result<Option<Note>> {
-    let Some(path) = &asked.question.files.certificate else { return Ok(None) };
-    let certified = evidence.iter().find_map(|proof| {
-        let certificate = proof.ballots()?.certificate.as_ref()?;
-        Some((proof, certificate))
-    });
-    let Some((proof, certificate)) = certified else {
-        return Ok(Some(Note::NoCertificate(path.clone())));
-    };
+/// Returns the contents of the file for a search by ballots, if that has made a certificate.
+pub(crate) fn to_bytes(proof: &Evidence) -> Option<Vec<u8>> {
+    let certificate = proof.ballots()?.certificate.as_ref()?;
 
-    // The file has the question of the job that made the proof, which may differ from `asked`.
+    // The file has the question of the job, which may differ from the one that was asked.
     let file = CertificateFile {
-        path: path.clone(),
+        path: PathBuf::new(),
         schema: SCHEMA.into(),
         version: VERSION,
         question: proof.experiment.explicit(),
         certificate: Some(BallotCertificate::clone(certificate)),
         all_sizes: None,
     };
-    file.save().map(Some)
+    Some(file.to_bytes())
 }
 
 impl CertificateFile {
@@ -196,7 +187,7 @@ fn verify_all_sizes(
         ballots: experiment.descriptor.ballots,
         bounds: Vec::new(),
         assumes: Vec::from_iter(
-            has_termination.then_some("processes take turns (for termination)"),
+            has_termination.then_some("in the end one process tries alone (for termination)"),
         ),
         sizes: Some(theorem.sizes),
         states: rules as u64,

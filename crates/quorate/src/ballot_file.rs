@@ -7,8 +7,6 @@ use std::path::PathBuf;
 use quorate_checker::network::BallotCertificate;
 use serde::{Deserialize, Serialize};
 
-use crate::error::{Error, Result};
-use crate::note::Note;
 use crate::question::Question;
 
 /// The name of the format.
@@ -36,13 +34,9 @@ pub struct CertificateFile {
 impl CertificateFile {
     /// Returns the file for a proof for all sizes.
     #[cfg(feature = "all-sizes")]
-    pub(crate) fn of_all_sizes(
-        path: PathBuf,
-        question: Question,
-        certificate: serde_json::Value,
-    ) -> Self {
+    pub(crate) fn of_all_sizes(question: Question, certificate: serde_json::Value) -> Self {
         Self {
-            path,
+            path: PathBuf::new(),
             schema: SCHEMA.into(),
             version: VERSION,
             question,
@@ -51,10 +45,7 @@ impl CertificateFile {
         }
     }
 
-    /// Writes the file, and returns the note that says so.
-    pub(crate) fn save(&self) -> Result<Note> {
-        let bytes = serde_json::to_vec(self).expect("the keys of a certificate are strings");
-        quorate_files::write(&self.path, &bytes).map_err(Error::writing(&self.path))?;
-        Ok(Note::Wrote(self.path.clone()))
+    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+        serde_json::to_vec(self).expect("the keys of a certificate are strings")
     }
 }

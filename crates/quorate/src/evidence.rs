@@ -33,7 +33,7 @@ use crate::phrase::count;
 use crate::question::Question;
 use crate::run::{Monitored, Run};
 use crate::scope::Scope;
-use crate::statistics::Statistics;
+use crate::statistics::{AllSizes, Statistics};
 use crate::work::Work;
 
 /// The result of one job. Only an engine makes it, and only the judge draws a conclusion from it.
@@ -68,6 +68,8 @@ pub(crate) struct Evidence {
     pub(crate) saving: Option<Saving>,
     /// Whether that search has begun again, because its checkpoint was of other code.
     pub(crate) is_redone: bool,
+    /// The file that certifies a theorem for all sizes, if the question asks for one.
+    pub(crate) certificate: Option<Arc<[u8]>>,
     pub(crate) statistics: Statistics,
     /// Remarks for the reader. No decision depends on them.
     pub(crate) notes: Vec<Note>,
@@ -192,6 +194,11 @@ impl Finding {
     /// Returns true if a search has shown that the requirement holds in some scope.
     pub(crate) fn holds(&self) -> bool {
         matches!(self, Self::Holds(_))
+    }
+
+    /// Returns true if some run could have violated the requirement, and none has.
+    pub(crate) fn is_exercised(&self) -> bool {
+        matches!(self, Self::Holds(_) | Self::Sampled)
     }
 
     pub(crate) fn is_open(&self) -> bool {
@@ -329,6 +336,8 @@ pub(crate) enum Source {
     Sweep { violating: u64, all: u64, seed: u64 },
     #[display("in a random run, which is not the simplest")]
     Probe,
+    #[display("in a run without faults")]
+    Calm,
     #[display("in a random run")]
     Random,
     #[display("in a search by views")]
@@ -427,6 +436,7 @@ impl Evidence {
             ballot_obstacle: None,
             saving: None,
             is_redone: false,
+            certificate: None,
             statistics: Statistics::default(),
             notes: Vec::new(),
         }
@@ -482,6 +492,25 @@ impl Evidence {
     /// Returns what a search for any number of ballots has found, if the evidence is from one.
     pub(crate) fn ballots(&self) -> Option<&BallotFindings> {
         self.search_findings()?.ballots.as_ref()
+    }
+
+    /// Returns the summary of an attempt at a theorem for all sizes, if the evidence is from one.
+    pub(crate) fn theorem(&self) -> Option<&AllSizes> {
+        self.statistics.all_sizes.as_ref()
+    }
+
+    /// Returns the requirements that a prover for all sizes covers, and has failed to prove.
+    pub(crate) fn unproved(&self) -> Vec<&'static str> {
+        let findings = self.findings.iter();
+        let unproved =
+            findings.filter(|(_, finding)| matches!(finding, Finding::Open(OpenReason::Unproved)));
+        unproved.map(|(required, _)| required.name).collect()
+    }
+
+    /// Returns true if the evidence is from a prover for any number of ballots. Such a prover shows
+    /// termination only under a condition.
+    pub(crate) fn is_of_all_ballots(&self) -> bool {
+        self.ballots().is_some() || self.theorem().is_some_and(|theorem| theorem.is_of_ballots)
     }
 
     /// Returns the checker's own account, if the evidence is from a search on a network.

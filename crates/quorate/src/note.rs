@@ -376,6 +376,8 @@ pub enum Note {
     SmallerCaseProved { claim: String, question: Box<Question> },
     #[display("Also proved: {_0}")]
     VariationProved(Box<Question>),
+    #[display("The proof does not cover every value that is listed for a parameter.")]
+    SettingUnproved(Box<Question>),
     #[display("Another setting is proved only if {}.", assumed(*_0))]
     VariationProvedOnlyIf(Assumption, Box<Question>),
 
@@ -426,8 +428,6 @@ pub enum Note {
     Turns { ballots: &'static str, ballots_max: Option<u8> },
     #[display("{}", with_first_line_wrapped(&rotation(first_leader)))]
     Rotation { first_leader: String },
-    #[display("Not checked, because no proof for all {_0} covers it: {}.", _1.join(", "))]
-    BeyondBallots(&'static str, Vec<&'static str>),
     #[display(
         "The protocol states a lemma that the proof does not need, and cannot confirm: {_0}."
     )]
@@ -440,7 +440,7 @@ pub enum Note {
 
     // These notes are about a proof for every n and f.
     #[display("It is also proved for {sizes}{}.", except_for(except))]
-    AlsoProved { sizes: Sizes, except: Vec<&'static str>, question: Box<Question> },
+    AlsoProved { sizes: Sizes, except: Vec<&'static str> },
     #[display("Other values of n and f may fail: there is no proof for {_0}.")]
     OtherSizeMayBreak(Sizes, Box<Question>),
     #[display(
@@ -474,6 +474,8 @@ pub enum Note {
         )
     )]
     TurnsOfAllSizes,
+    #[display("Termination is not promised, and is violated {_0}.")]
+    Stalls(String),
     #[display(
         "No bound on n such as n > 2f or n > 3f could be proved to suffice, so the protocol's \
         own bound was tried."
@@ -578,12 +580,12 @@ impl Note {
                 format!("Run shard {parts} again, with the same --results FILE.")
             }
             Self::Variation(question) => format!("Its options: {question}"),
-            Self::BeyondBallots(..) => "To check it within bounds, leave out --rounds.".into(),
+            Self::Stalls(_) => "To see how, add --require termination.".into(),
             Self::OnlyQuorums => "To check the protocol for one size, use -n and -f.".into(),
             Self::Unserved(_, question)
             | Self::SmallerCaseProved { question, .. }
             | Self::VariationProvedOnlyIf(_, question)
-            | Self::AlsoProved { question, .. }
+            | Self::SettingUnproved(question)
             | Self::OtherSizeMayBreak(_, question) => format!("See: {}", question.command()),
             _ => return None,
         })
@@ -631,6 +633,8 @@ impl Note {
             | Self::Unserved(..)
             | Self::NoFinalStates(_)
             | Self::VariationProvedOnlyIf(..)
+            | Self::SettingUnproved(_)
+            | Self::Stalls(_)
             | Self::RunsMade { .. }
             | Self::SeedsMissing { .. }
             | Self::SameSeeds(..)
@@ -643,11 +647,13 @@ impl Note {
             | Self::NoCertificate(_)
             | Self::NoCertificateOfTermination => Weight::Caveat,
 
-            Self::LeftOut(_) | Self::BeyondBallots(..) => Weight::Unasked,
+            Self::LeftOut(_) => Weight::Unasked,
 
             Self::Coverage(_)
             | Self::Recovered { .. }
             | Self::NeedsGst
+            | Self::Turns { .. }
+            | Self::TurnsOfAllSizes
             | Self::AlsoSearched(_)
             | Self::Slowest { .. }
             | Self::IdleCode(_)
@@ -655,6 +661,16 @@ impl Note {
             _ if self.is_detail() => Weight::Background,
             _ => Weight::Remark,
         }
+    }
+
+    /// Returns true if the note says why a prover has no proof.
+    pub fn is_refusal(&self) -> bool {
+        matches!(
+            self,
+            Self::NoBallotProof(..)
+                | Self::NoProofOfRequirement { .. }
+                | Self::NoProofOfSizes { .. }
+        )
     }
 
     /// Returns true if the note tells how the engines worked, and not what the answer means.
@@ -711,6 +727,22 @@ impl Note {
                 | Self::Ambiguous(..)
                 | Self::SameStep(_)
         )
+    }
+
+    /// Returns the note for a check of one group, if the proof for these `sizes` has failed.
+    #[cfg(feature = "all-sizes")]
+    pub(crate) fn other_size_may_break(experiment: &Experiment, sizes: Sizes) -> Self {
+        let Question { subject, model, .. } = experiment.question.bare();
+        let subject =
+            crate::question::Subject { inputs: Vec::new(), rounds: None, seed: None, ..subject };
+        let question = Question { subject, model, ..Question::default() };
+        Self::OtherSizeMayBreak(sizes, Box::new(question.all_sizes()))
+    }
+
+    /// Returns true if a note on a run is still of use where that run is only an example beside a
+    /// proof. Any other would be taken for a statement about all runs.
+    pub(crate) fn describes_example(&self) -> bool {
+        matches!(self, Self::ExampleOfLies(_) | Self::CannotLie(_))
     }
 
     /// Returns the note for a protocol that does not list the lies of its traitors, so that the

@@ -116,6 +116,9 @@ pub struct AllSizes {
     pub proved: Option<Sizes>,
     /// The requirements that the method does not cover.
     pub uncovered: Vec<&'static str>,
+    /// Whether the prover could not read the handlers, or has run out of work. That is no sign of a
+    /// bug, as a failed proof is.
+    pub is_refused: bool,
     /// Whether only the quorums of the protocol are known.
     pub is_of_quorums: bool,
     /// Whether the proof is also one for all ballots.
@@ -128,6 +131,25 @@ pub struct AllSizes {
     pub queries: u64,
     /// What is known of each small (n, f), if a plot was asked for.
     pub grid: BTreeMap<(u16, u16), SizeStatus>,
+}
+
+impl AllSizes {
+    /// Creates the summary of an attempt that has proved nothing.
+    #[cfg(feature = "all-sizes")]
+    pub(crate) fn new(sizes: Sizes) -> Self {
+        Self {
+            sizes,
+            proved: None,
+            uncovered: Vec::new(),
+            is_refused: false,
+            is_of_quorums: false,
+            is_of_ballots: false,
+            threshold: None,
+            lemmas: Vec::new(),
+            queries: 0,
+            grid: BTreeMap::new(),
+        }
+    }
 }
 
 /// What is known of one size.
@@ -166,6 +188,12 @@ pub enum JobOutcome {
     /// The job is a search that has covered its bounds, and some requirement holds within them.
     #[display("holds within its bounds")]
     Finished,
+    /// The job has proved a theorem for all sizes.
+    #[display("proved")]
+    Proved,
+    /// The job has tried such a theorem, and has not proved all of it.
+    #[display("no proof")]
+    Unproved,
     /// The job has neither found a violation nor shown that there is none.
     #[display("no violation")]
     NoViolation,

@@ -18,7 +18,8 @@ use crate::other_files::refuse_other_file;
 
 /// Options that compare an engine with a slower form of itself or with another solver, which only
 /// tests need.
-const HIDDEN: [&str; 4] = ["wide-fingerprints", "no-reduction", "no-symmetry", "smtlib"];
+const HIDDEN: [&str; 5] =
+    ["wide-fingerprints", "no-reduction", "no-theorem", "no-symmetry", "smtlib"];
 
 /// The name and the keys of a question, as they were given.
 #[derive(Clone, Debug, Default)]

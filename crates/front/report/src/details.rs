@@ -54,10 +54,9 @@ pub(super) fn cost(cost: SynchronousRunCost, formula: Option<Cost>) -> String {
 
 /// Says what the engines did for a check or a sweep.
 pub(super) fn work(verdict: &Verdict) -> String {
-    let Statistics { runs, views, scenes, usual_cost, search, sweep, all_sizes, .. } =
-        &verdict.statistics;
+    let Statistics { runs, views, scenes, usual_cost, search, sweep, .. } = &verdict.statistics;
     let mut out = String::new();
-    if verdict.asked.question.method == Method::Run || all_sizes.is_some() {
+    if verdict.asked.question.method == Method::Run {
         return out;
     }
     if let Some(SearchStatistics { runs, states, transitions, seconds, is_complete, .. }) = search {

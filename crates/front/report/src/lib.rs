@@ -193,9 +193,7 @@ impl<'v> Answer<'v> {
             head.extend(self.lines(|line| line.is_essential));
             for note in &verdict.notes {
                 // Without this note, nothing would say why the verdict is inconclusive.
-                if verdict.outcome == Outcome::Inconclusive
-                    && matches!(note, Note::NoBallotProof(..) | Note::NoProofOfRequirement { .. })
-                {
+                if verdict.outcome == Outcome::Inconclusive && note.is_refusal() {
                     paragraphs.push(note.with_advice());
                 }
             }
@@ -328,20 +326,26 @@ fn is_of_library(verdict: &Verdict) -> bool {
 
 /// Returns the exit code of a verdict, given what its question expects.
 pub fn exit_code(verdict: &Verdict) -> u8 {
-    match (
-        verdict.asked.question.labels.expect,
-        verdict.violation().map(|judged| judged.required.class),
-    ) {
-        _ if matches!(verdict.outcome, Outcome::Inconclusive | Outcome::NotTested) => {
-            exit::INCONCLUSIVE
-        }
-        // The proof needs an assumption that nobody has declared.
-        (Some(Expect::Holds), None) if verdict.extent.is_conditional() => exit::NOT_AS_EXPECTED,
-        (None | Some(Expect::Holds), None) | (Some(Expect::Violated), Some(_)) => exit::AS_EXPECTED,
-        (Some(_), _) => exit::NOT_AS_EXPECTED,
-        (None, Some(RequirementClass::Safety)) => exit::SAFETY,
-        (None, Some(RequirementClass::Validity)) => exit::VALIDITY,
-        (None, Some(_)) => exit::TERMINATION,
+    let expected = verdict.asked.question.labels.expect;
+    if let Some(violation) = verdict.violation() {
+        return match (expected, violation.required.class) {
+            (Some(Expect::Violated), _) => exit::AS_EXPECTED,
+            (Some(_), _) => exit::NOT_AS_EXPECTED,
+            (None, RequirementClass::Safety) => exit::SAFETY,
+            (None, RequirementClass::Validity) => exit::VALIDITY,
+            (None, _) => exit::TERMINATION,
+        };
+    }
+
+    // The rest of a check that was cut short might have found a violation. A sweep may use up its
+    // budget as planned.
+    let is_cut_short = verdict.cut_short.is_some() && verdict.asked.task.is_check();
+    match expected {
+        _ if !verdict.is_clean() => exit::INCONCLUSIVE,
+        None | Some(Expect::Holds) if verdict.extent.is_conditional() => exit::INCONCLUSIVE,
+        Some(Expect::Holds) if is_cut_short => exit::INCONCLUSIVE,
+        None | Some(Expect::Holds) => exit::AS_EXPECTED,
+        Some(_) => exit::NOT_AS_EXPECTED,
     }
 }
 

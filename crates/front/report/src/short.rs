@@ -149,7 +149,8 @@ impl ShortVerdict<'_> {
                 Topic::Bounds => Row::of_line(Rank::Limit, line),
                 Topic::Restrictions => Row::of_line(Rank::Limit, line),
                 Topic::OnlyIf => self.only_if_row(line, is_first_of_topic),
-                Topic::Isolation => Row::of_line(Rank::Limit, line),
+                Topic::Isolation | Topic::Acceptance => Row::of_line(Rank::Limit, line),
+                Topic::Termination => Row::of_line(Rank::Limit, line),
                 Topic::Claim => Row::of_line(Rank::Limit, line),
                 Topic::CutShort => Row::of_line(Rank::Unproved, line),
                 Topic::Requirements(outcome) if is_first_of_topic => {
@@ -159,7 +160,9 @@ impl ShortVerdict<'_> {
                 Topic::Unchanged => Row::of_line(Rank::Caveat, line),
                 Topic::Assumptions => {
                     let mut listed = extent.assumes.clone();
-                    listed.retain(|assumed| !assumed.is_usually_false());
+                    listed.retain(|assumed| {
+                        !assumed.is_usually_false() && !assumed.is_condition_of_termination()
+                    });
                     if listed.iter().any(|assumed| extent.always_shows(assumed)) {
                         Row::of_line(Rank::Caveat, line)
                     } else {

@@ -3,21 +3,16 @@
 use quorate_catalogue::Catalogue;
 use quorate_threshold::theorem::Theorem;
 
-use crate::all_sizes::{CheckOneSize, Verified};
+use crate::all_sizes::Verified;
 use crate::error::{Result, refuse};
 use crate::evidence::Evidence;
 use crate::experiment::Experiment;
-use crate::note::Note;
+use crate::work::Work;
 
 const ADVICE: &str = "this program was built without the prover for all sizes: add features = \
     [\"all-sizes\"] to the dependency quorate in its Cargo.toml";
 
-/// A check of one size says nothing about other sizes.
-pub(crate) fn note(_: &Experiment) -> Option<Note> {
-    None
-}
-
-pub(crate) fn prove(_: &Experiment, _: CheckOneSize) -> Result<Evidence> {
+pub(crate) fn prove(_: &Experiment, _: Option<Work>) -> Result<Evidence> {
     refuse!("{ADVICE}");
 }
 
@@ -26,11 +21,6 @@ pub(super) fn verify_text(
     _: &str,
 ) -> Result<crate::stored::Saved<Verified>, String> {
     Err(ADVICE.into())
-}
-
-/// A plain check then takes its usual course.
-pub(crate) fn whole_proof(_: &Experiment) -> Result<Option<Evidence>> {
-    Ok(None)
 }
 
 pub(crate) fn verify_with_ballots(

@@ -24,6 +24,7 @@ use std::cell::OnceCell;
 
 use quorate_kernel::Timing;
 
+use crate::all_sizes;
 use crate::engine::guided::{self, GuidedSearch};
 use crate::engine::network::NetworkRunner;
 use crate::engine::network_run::run_once;
@@ -61,7 +62,14 @@ pub(crate) enum Engine {
     /// The simulator makes as many random runs as the work allows.
     #[display("random runs")]
     Sample,
-    /// The checker searches every run in synchronous rounds.
+    /// The simulator makes one run in which nothing fails, and every message is timely.
+    #[display("run without faults")]
+    Calm,
+    /// A prover tries a theorem for all sizes.
+    #[display("proof for all sizes")]
+    Theorem,
+    /// The checker searches every run in synchronous rounds. With a limit on its work, the search
+    /// is optional.
     #[display("search in rounds")]
     Rounds,
     /// The checker searches every run on a network, within the bounds of the experiment.
@@ -147,7 +155,9 @@ impl<'e> Worker<'e> {
             Engine::Probe => Ok(network()?.probe(work.unwrap_or_default())),
             Engine::Sample if experiment.network.is_none() => rounds()?.sample(*work),
             Engine::Sample => network()?.sample(work.unwrap_or_default()),
-            Engine::Rounds => rounds()?.search(),
+            Engine::Calm => network()?.calm_run(work.unwrap_or_default()),
+            Engine::Theorem => all_sizes::prove(experiment, *work),
+            Engine::Rounds => rounds()?.search(*work),
             Engine::Search(search) => network()?.search(*search, *work),
             Engine::Clocks => network()?.search_with_clocks(*work),
             Engine::Saturate(saturation) => network()?.saturate(*saturation, *work),

@@ -18,17 +18,19 @@ use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{Bits as _, Faults, Message as _, Protocol as _, Timing};
 use quorate_simulator::semantics::LieChoice;
 use quorate_simulator::{
-    AvailableLies, MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan,
+    AvailableLies, CheckedRun, MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan,
     ScheduledRequest,
 };
 
 use crate::engine::scripted_adversary::{find_label, listed, with_flipped_bit};
 use crate::engine::{NetworkRunner, RoundsRunner};
 use crate::error::{Error, Result, TIME_IS_UP, refuse};
+use crate::evidence::{Evidence, Finding, Source, Stop};
 use crate::experiment::Experiment;
 use crate::note::Note;
 use crate::run::Run;
 use crate::script::{Event, Lie, Message, NEVER, after_any_end};
+use crate::work::Work;
 
 /// Makes the one run that a question scripts.
 pub(super) fn run_once(experiment: &Experiment) -> Result<Run> {
@@ -96,6 +98,31 @@ impl NetworkRunner<'_> {
     fn within_budget(mut self) -> Self {
         self.instance.until = self.experiment.resources.overtime(50);
         self
+    }
+
+    /// Makes the run in which nothing fails and every message is timely, unless that needs more
+    /// `work`. If each process has an output in the end, the run counts as a test of every
+    /// requirement.
+    pub(super) fn calm_run(&self, work: Work) -> Result<Evidence> {
+        let mut plan = self.plan()?;
+        plan.link_model.slow = Probability::NEVER;
+        plan.gst = 0;
+
+        let events_max = work.count_of(self.event_work());
+        let CheckedRun { outcome, violations, .. } =
+            self.simulator().run_until(&plan, events_max, self.experiment.deadline());
+        let mut evidence = Evidence::new(self.experiment);
+        evidence.work = self.event_work().times(outcome.events);
+
+        if outcome.truncated {
+            evidence.stopped = self.experiment.is_time_up().then_some(Stop::TIME);
+        } else if let Some(&(index, _)) = violations.first() {
+            evidence.findings.push(self.violation(&plan, index, Source::Calm));
+        } else if outcome.done_at.is_some() {
+            let required = self.required.iter();
+            evidence.findings.extend(required.map(|required| (*required, Finding::Sampled)));
+        }
+        Ok(evidence)
     }
 
     /// Refuses a number of rounds for a protocol whose runs end at a time.

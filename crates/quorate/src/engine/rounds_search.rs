@@ -125,16 +125,27 @@ impl RoundsRunner<'_> {
         Arc::new(covered)
     }
 
-    /// Searches all runs, and returns a finding for each requirement.
-    pub(super) fn search(&self) -> Result<Evidence> {
+    /// Searches all runs, and returns a finding for each requirement. If that needs more than the
+    /// given `work`, there is no finding, unless it is a violation.
+    pub(super) fn search(&self, work: Option<Work>) -> Result<Evidence> {
         let experiment = self.experiment;
         let started = Instant::now();
         let (mut answer, is_assumed) =
-            searching(experiment, |progress| self.search_with_symmetry(progress));
+            searching(experiment, |progress| self.search_with_symmetry(work, progress));
 
         let RoundsSearchStats { runs, states, transitions, depth, .. } = answer.work;
         let mut evidence = Evidence::new(experiment);
         evidence.work = Work::STEP.times(transitions);
+
+        // The checker reports the end of its steps as that of its time.
+        let is_too_large = match answer.stopped {
+            None | Some(StopReason::Halt) => false,
+            Some(_) => !experiment.is_time_up(),
+        };
+        if work.is_some() && is_too_large && answer.findings.is_empty() {
+            return Ok(evidence);
+        }
+
         evidence.explored = Explored::Rounds;
         evidence.stopped = answer.stopped.map(Stop::Engine);
         evidence.statistics.fired_rules = answer.fired_rules;
@@ -207,10 +218,14 @@ impl RoundsRunner<'_> {
     /// symmetry that a user's protocol declares and that was not checked.
     fn search_with_symmetry(
         &self,
+        work: Option<Work>,
         progress: &SearchProgress,
     ) -> (RoundsSearchResult<AnyRounds>, bool) {
         let experiment = self.experiment;
-        let budget = search_budget(experiment, AFTER_VIOLATION.count_of(Work::STEP));
+        let budget = SearchBudget {
+            steps_max: work.map(|work| work.count_of(Work::STEP)),
+            ..search_budget(experiment, AFTER_VIOLATION.count_of(Work::STEP))
+        };
         let threads = experiment.resources.threads;
         // A property of states may tell apart processes that the protocol treats alike.
         let symmetry = !experiment.question.search.no_symmetry

@@ -23,6 +23,10 @@ use crate::experiment::{Experiment, Selection};
 impl Experiment {
     /// Returns the requirements that are judged, and the names of the claimed ones that are not.
     pub(crate) fn requirements(&self) -> Result<Selection> {
+        // The requirements do not depend on the formula of a threshold, so n stands for any.
+        if let Some(key) = self.open_threshold() {
+            return self.with(self.question.clone().set(key, "n"))?.requirements();
+        }
         match self.network {
             Some(_) => Ok(self.configure_for_network()?.1),
             None => Ok(self.configure_for_rounds()?.1),

@@ -36,6 +36,7 @@ mod properties;
 mod requirements;
 mod resolution;
 mod rules;
+mod sizes;
 mod subject;
 mod validation;
 mod variations;
@@ -53,12 +54,15 @@ use quorate_kernel::{
 };
 use quorate_simulator::catch_panics;
 use quorate_simulator::semantics::{Names, SystemModel};
+use quorate_threshold::theorem::Sizes;
 
 pub(crate) use self::condition::Ambiguity;
 use self::condition::Condition;
 pub use self::condition::NEVER;
 pub(crate) use self::derivation::{RAISED_MAX, TESTED_RESOLUTION_TICKS, Widening};
 pub use self::network::Network;
+#[cfg(feature = "all-sizes")]
+pub(crate) use self::requirements::QUORUM_REQUIREMENTS;
 pub(crate) use self::requirements::Selection;
 pub use self::requirements::{Required, Unclaimed};
 pub use self::subject::find_protocol;
@@ -81,6 +85,9 @@ pub const REPEAT_REQUESTS: &str = "repeat_requests";
 ///
 /// [`NoFailedCalls`]: quorate_kernel::Assumption::NoFailedCalls
 pub const CALLS_FAIL: &str = "calls_fail";
+
+/// The value of a threshold for which the question asks which formulas are safe.
+pub(crate) const OPEN_THRESHOLD: &str = "?";
 
 /// The parameters that bound the replay of Python code (decision 0082).
 const REPLAY_SETTINGS: [&str; 3] = ["max_iterations", "max_overlaps", "max_cancellations"];
@@ -107,6 +114,11 @@ pub struct Experiment {
     /// Whether a check also looks for counterexamples in the other groups, models and settings in
     /// which the protocol claims to be correct. See `variations.rs`.
     pub(crate) has_variations: bool,
+    /// Whether a check also tries the other values that the protocol lists for its parameters.
+    pub(crate) has_open_settings: bool,
+    /// The sizes for which a proof is asked, if the task is about all sizes. The scope has only the
+    /// usual `group` among them, because that is all that a search of it covers.
+    pub(crate) sizes: Option<Sizes>,
 
     /// The number of processes and of faults.
     pub group: Group,
@@ -179,6 +191,8 @@ impl Experiment {
             scope: Scope::faultless(group, domain),
             resources,
             has_variations: false,
+            has_open_settings: false,
+            sizes: None,
             group,
             domain,
             names,
@@ -211,6 +225,10 @@ impl Experiment {
 
         experiment.scope = experiment.resolve_scope()?;
         experiment.has_variations = experiment.leaves_room_for_variations(parent.is_some());
+        experiment.has_open_settings = parent.is_none() && experiment.leaves_settings_open();
+        if experiment.task == Task::AllSizes {
+            experiment.sizes = Some(experiment.resolve_sizes()?);
+        }
         Ok(experiment)
     }
 
@@ -345,6 +363,13 @@ impl Experiment {
     /// Returns the parameters that are set, as pairs of a key and a value.
     pub fn settings(&self) -> Vec<(String, String)> {
         self.question.subject.set.clone().into_iter().collect()
+    }
+
+    /// Returns the key of a threshold that a question about all sizes leaves open.
+    pub(crate) fn open_threshold(&self) -> Option<&str> {
+        let mut settings = self.question.subject.set.iter();
+        let (key, _) = settings.find(|(_, value)| *value == OPEN_THRESHOLD)?;
+        (self.task == Task::AllSizes).then_some(key)
     }
 
     /// Returns the protocol's deliberate bug in the form that the engines take.

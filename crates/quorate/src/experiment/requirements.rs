@@ -75,7 +75,34 @@ pub struct Required {
     pub asks_if_reachable: bool,
 }
 
+/// The requirements on the sizes of quorums. No run can violate one, so they have no monitors, and
+/// only a question about all sizes may name them.
+pub(crate) const QUORUM_REQUIREMENTS: [Required; 2] = [
+    Required::on_quorums(
+        "quorum-intersection",
+        "any two quorums share a process that does not lie",
+    ),
+    Required::on_quorums("quorum-availability", "the correct processes are a quorum"),
+];
+
 impl Required {
+    const fn on_quorums(name: &'static str, text: &'static str) -> Self {
+        Self {
+            name,
+            text,
+            class: RequirementClass::Safety,
+            promised: true,
+            is_own: false,
+            is_claimed: true,
+            asks_if_reachable: false,
+        }
+    }
+
+    /// Returns true for one of the [`QUORUM_REQUIREMENTS`].
+    pub(crate) fn is_on_quorums(name: &str) -> bool {
+        QUORUM_REQUIREMENTS.iter().any(|required| required.name == name)
+    }
+
     /// Orders requirements by how much their violation matters, with the worst first.
     pub(crate) fn rank(&self) -> (bool, bool) {
         (!self.promised, !self.promised && !self.is_claimed)
@@ -119,8 +146,10 @@ impl Experiment {
             // promise.
             Task::Run => Unclaimed::Elsewhere,
             Task::Sweep if is_outside_bound => Unclaimed::All,
-            Task::Sweep | Task::AllSizes if is_own_model => Unclaimed::Nothing,
-            Task::Sweep | Task::AllSizes => Unclaimed::Elsewhere,
+            Task::Sweep if is_own_model => Unclaimed::Nothing,
+            Task::Sweep => Unclaimed::Elsewhere,
+            // No prover covers all requirements of a problem.
+            Task::AllSizes if is_outside_bound => Unclaimed::Elsewhere,
             // On a network, the rest of the problem gets jobs of its own.
             _ if is_outside_bound && self.network.is_some() => Unclaimed::Elsewhere,
             _ if is_outside_bound => Unclaimed::All,
@@ -210,6 +239,9 @@ impl Experiment {
         for name in &self.question.subject.require {
             // The absence of panics is no requirement of the problem. The caller adds it.
             if self.capabilities.contains_panics() && is_no_panic(name) {
+                continue;
+            }
+            if self.task == Task::AllSizes && Required::is_on_quorums(name) {
                 continue;
             }
 

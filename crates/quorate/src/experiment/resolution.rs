@@ -82,6 +82,7 @@ impl Experiment {
 
         Start {
             group: self.group,
+            sizes: None,
             domain: self.domain,
             commander: self.distinguished,
             settings,

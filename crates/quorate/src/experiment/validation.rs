@@ -157,10 +157,10 @@ fn check_unbounded_proofs(question: &Question) -> Result<()> {
             refuse!("a proof for all sizes covers all rounds: leave out `rounds`");
         }
         let names_other_task = search.guided.or(search.undecided).or(search.probabilities);
-        if names_other_task.is_some() || is_shared(question) {
+        if names_other_task.is_some() || files.hosts.is_some() {
             refuse!(
-                "`rounds = any` is a search of its own: leave out `guided`, `undecided`, \
-                 `probabilities`, `checkpoint` and `hosts`"
+                "`rounds = any` asks for a proof on one host: leave out `guided`, `undecided`, \
+                 `probabilities` and `hosts`"
             );
         }
     } else if bounds.max_entries.is_some() {

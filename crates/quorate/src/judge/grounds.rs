@@ -27,14 +27,14 @@
 //! - A *witness* says where a run has violated a requirement, or what it still owes to it.
 
 use quorate_catalogue::coverage::Covered;
+use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
 
-use super::proofs::{proves_within_bounds, settles};
+use super::proofs::{needs_proof, proves_within_bounds, settles};
 use crate::evidence::{Counterexample, Evidence, Explored, Finding, OpenReason};
 use crate::experiment::{Experiment, Required};
 use crate::phrase::count;
 use crate::status::Status;
-use crate::task::Task;
 use crate::verdict::{Judgment, Proof, bounds_of_search};
 
 /// A counterexample, with its requirement and the evidence that it is part of.
@@ -67,8 +67,8 @@ impl<'e> Grounds<'_, 'e> {
         }
 
         let (mut status, mut remark) = self.without_violation(required);
-        // Who asks for all ballots wants a proof, so a mere lack of counterexamples is no answer.
-        if status == Status::Tested && self.asked.task == Task::AllBallots {
+        let evidence = self.evidence.iter().copied();
+        if status == Status::Tested && needs_proof(self.asked, evidence, required) {
             status = Status::Open;
             remark = format!("no violation {remark}");
         }
@@ -80,7 +80,9 @@ impl<'e> Grounds<'_, 'e> {
         let unfinished_run =
             self.evidence.iter().find(is_pending).and_then(|evidence| evidence.example.as_ref());
         let witness = unfinished_run.and_then(|run| run.witness(name).cloned());
-        Judgment { witness, ..Judgment::new(self.asked, *required, status, remark) }
+        let proof = self.proof(required).filter(|_| status == Status::Proved);
+        let sizes = proof.and_then(|proof| proof.covered.start.sizes);
+        Judgment { witness, sizes, ..Judgment::new(self.asked, *required, status, remark) }
     }
 
     /// Returns the proof of each requirement that is judged to be proved.
@@ -107,9 +109,10 @@ impl<'e> Grounds<'_, 'e> {
             Some(Proof { required: *required, evidence, covered: finding.covered_scope()? })
         };
 
+        // Of the proofs that settle it, a theorem for all sizes covers most.
         let settling =
-            statements.iter().find(|(evidence, finding)| settles(self.asked, evidence, finding));
-        if let Some(statement) = settling {
+            statements.iter().filter(|(evidence, finding)| settles(self.asked, evidence, finding));
+        if let Some(statement) = settling.min_by_key(|(evidence, _)| evidence.theorem().is_none()) {
             return as_proof(statement);
         }
 
@@ -199,7 +202,22 @@ impl<'e> Grounds<'_, 'e> {
         if is_sampled {
             parts.push(format!("in {}", count(self.random_runs(required), "random run")));
         }
-        (Status::Tested, parts.join(", and "))
+
+        // Beside a theorem for all sizes, the first line may name no group.
+        let mut remark = parts.join(", and ");
+        if self.evidence.iter().any(|evidence| evidence.theorem().is_some()) {
+            let Group { n, f } = self.tested_group(required);
+            remark += &format!(" with n = {n}, f = {f}");
+        }
+        (Status::Tested, remark)
+    }
+
+    /// Returns the first group whose runs have exercised a requirement.
+    fn tested_group(&self, required: &Required) -> Group {
+        let mut evidence = self.evidence.iter();
+        let first =
+            evidence.find(|found| found.finding(required.name).is_some_and(Finding::is_exercised));
+        first.map_or(self.asked.group, |found| found.experiment.group)
     }
 
     /// Returns the status of a requirement that no engine has seen to hold.
@@ -207,8 +225,10 @@ impl<'e> Grounds<'_, 'e> {
         // A saturated search leaves open whatever is not monotone. That is worth saying only if no
         // other engine has looked at the requirement.
         for (evidence, finding) in statements {
+            let is_only_of_method = evidence.is_saturated()
+                || matches!(finding, Finding::Open(OpenReason::BeyondMethod));
             if let Finding::Open(reason) = finding
-                && (!evidence.is_saturated() || statements.len() == 1)
+                && (!is_only_of_method || statements.len() == 1)
             {
                 return self.inconclusive(Some(*reason));
             }

@@ -48,14 +48,15 @@ use self::admission::admit;
 pub(crate) use self::admission::{exceeds_limits, needs_asynchrony};
 use self::grounds::Grounds;
 pub(crate) use self::grounds::Violation;
+pub(crate) use self::proofs::needs_proof;
 use self::proofs::{is_same_subject, settles};
 pub use self::verdict::Verdict;
 use crate::error::Result;
-use crate::evidence::{Evidence, Finding, OpenReason, Source, Stop};
-use crate::experiment::{Experiment, Required, Unclaimed};
+use crate::evidence::{Evidence, Source, Stop};
+use crate::experiment::{Experiment, Required, Selection, Unclaimed};
 use crate::status::Status;
 use crate::task::Task;
-use crate::verdict::{Extent, Judgment, Note, Proof, Report, Statistics};
+use crate::verdict::{Extent, Judgment, Proof, Report, Statistics};
 
 /// The outcomes from the weakest to the strongest.
 const WEAKEST_FIRST: [Outcome; 6] = [
@@ -86,8 +87,7 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
     let subject = variation.map_or(asked, |found| &found.experiment);
     let relevant = Vec::from_iter(evidence.iter().filter(|found| is_same_subject(subject, found)));
 
-    let (mut required, left_out) = judged_requirements(subject, &relevant, &violations)?;
-    let beyond_ballots = take_beyond_ballots(asked, &mut required, &relevant, &violations);
+    let (required, left_out) = judged_requirements(subject, &relevant, &violations)?;
     let grounds = Grounds { asked: subject, evidence: &relevant, violations: &violations };
     let mut judgments = Vec::from_iter(required.iter().map(|required| grounds.judgment(required)));
     withdraw_ambiguous(asked, &mut judgments);
@@ -126,7 +126,9 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
         report.shown = required.iter().position(|judged| judged.name == violation.required.name);
         report.run = Some(Arc::clone(&violation.counterexample.run));
     } else {
-        report.cut_short = cut_short(evidence);
+        // A search that has run out of work does not matter once another job has done that work.
+        let is_finished = required.iter().all(|judged| is_settled(asked, evidence, judged.name));
+        report.cut_short = cut_short(evidence).filter(|stop| *stop != Stop::States || !is_finished);
         report.proof = bounded_proof.map(|proof| proof.evidence.experiment.clone());
     }
 
@@ -141,12 +143,11 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
 
     // Of all searches, the verdict describes the one that its first line rests on.
     let last_search = relevant.iter().copied().rfind(|found| found.statistics.search.is_some());
-    let search = bounded_proof.or(proofs.first()).map(|proof| proof.evidence).or(last_search);
+    let mut searches = bounded_proof.into_iter().chain(&proofs).map(|proof| proof.evidence);
+    let search = searches.find(|found| found.theorem().is_none()).or(last_search);
     report.annotate(evidence, shown.map(|violation| violation.evidence).or(search), left_out);
-    if shown.is_none() && !beyond_ballots.is_empty() {
-        report.notes.push(Note::BeyondBallots(asked.descriptor.ballots, beyond_ballots));
-    }
     report.extent = Extent::new(&report, subject, &proofs, search, &relevant);
+    report.note_theorem(&proofs);
     Ok(Verdict(report))
 }
 
@@ -211,17 +212,21 @@ pub(crate) fn proofs<'e>(verdict: &Verdict, evidence: &'e [Evidence]) -> Vec<Pro
 
 /// Returns a proof that the first line leads with, even if other requirements are only sampled.
 ///
-/// That is a saturated search, which can prove only some of the requirements, or a proof within
-/// bounds. That no handler fails is not enough to lead with.
+/// That is a saturated search or a theorem, which can prove only some of the requirements, or a
+/// proof within bounds. That no handler fails is not enough to lead with, nor is what remains of a
+/// theorem that has failed.
 fn first_bounded_proof<'p, 'e>(
     asked: &Experiment,
     proofs: &'p [Proof<'e>],
 ) -> Option<&'p Proof<'e>> {
-    proofs.iter().find(|Proof { required, evidence, .. }| {
+    let leading = proofs.iter().filter(|Proof { required, evidence, .. }| {
         !is_no_panic(required.name)
             && (evidence.is_saturated()
+                || evidence.theorem().is_some_and(|theorem| theorem.proved.is_some())
                 || !is_settled(asked, std::slice::from_ref(evidence), required.name))
-    })
+    });
+    // The verdict describes the proof with bounds, if there is one.
+    leading.min_by_key(|proof| proof.evidence.theorem().is_some())
 }
 
 /// Returns the requirements that a verdict judges, and the names of the claimed ones that it leaves
@@ -231,22 +236,17 @@ fn judged_requirements(
     relevant: &[&Evidence],
     violations: &[Violation<'_>],
 ) -> Result<(Vec<Required>, Vec<&'static str>)> {
-    // The prover for all sizes chooses its requirements itself, and has a finding for each.
-    let is_of_all_sizes = subject.task == Task::AllSizes;
-    let mut judged = Vec::new();
-    let mut left_out = Vec::new();
-    if !is_of_all_sizes {
-        let selection = subject.requirements()?;
-        judged = selection.required;
-        left_out = selection.left_out;
-    }
+    let Selection { required: mut judged, mut left_out, .. } = subject.requirements()?;
 
-    // A job may look at requirements that nobody claims. Those count only if it has decided them.
+    // A job may look at requirements that nobody claims. Those count only if it has decided them,
+    // or if they are about quorums, which no other job knows.
     let mut further = Vec::from_iter(violations.iter().map(|violation| *violation.required));
     for evidence in relevant {
         let has_unclaimed = evidence.experiment.unclaimed == Unclaimed::All;
         for (required, finding) in &evidence.findings {
-            if is_of_all_sizes || has_unclaimed && !finding.is_open() {
+            let is_theorem = evidence.theorem().is_some() && finding.holds();
+            let is_decided = has_unclaimed && !finding.is_open();
+            if is_theorem || is_decided || Required::is_on_quorums(required.name) {
                 further.push(*required);
             }
         }
@@ -259,41 +259,6 @@ fn judged_requirements(
         left_out.retain(|name| *name != required.name);
     }
     Ok((judged, left_out))
-}
-
-/// Removes the requirements that no proof for all ballots can cover, and returns their names, which
-/// the verdict then lists as not judged.
-///
-/// Without this, every such proof would be inconclusive because of termination. A requirement stays
-/// if the user has named it, or has written it as safety of the protocol, or if it is violated.
-/// Nothing is removed unless the question asks for that proof.
-fn take_beyond_ballots(
-    asked: &Experiment,
-    required: &mut Vec<Required>,
-    evidence: &[&Evidence],
-    violations: &[Violation<'_>],
-) -> Vec<&'static str> {
-    if asked.task != Task::AllBallots || !asked.question.subject.require.is_empty() {
-        return Vec::new();
-    }
-
-    let proof = evidence.iter().find(|found| found.ballots().is_some());
-    let is_beyond = |required: &Required| {
-        if violations.iter().any(|violation| violation.required.name == required.name) {
-            return false;
-        }
-        let is_skipped_by_proof = proof.is_some_and(|proof| {
-            let finding = proof.finding(required.name);
-            matches!(finding, None | Some(Finding::Open(OpenReason::BeyondMethod)))
-        });
-        required.class.is_progress() || is_skipped_by_proof && !required.is_own
-    };
-
-    // If only the absence of panics were left, "proved" would say nothing.
-    if required.iter().all(|required| is_beyond(required) || is_no_panic(required.name)) {
-        return Vec::new();
-    }
-    required.extract_if(.., |required| is_beyond(required)).map(|required| required.name).collect()
 }
 
 /// Makes a condition such as `never x = 1` inconclusive if some run has shown that it can be read

@@ -37,8 +37,9 @@
 //! - A bound *cuts off* a run if it keeps the search from a step that is possible.
 
 use quorate_kernel::Faults;
+use quorate_kernel::any::is_no_panic;
 
-use crate::evidence::{Evidence, Explored, Finding};
+use crate::evidence::{Evidence, Finding, OpenReason};
 use crate::experiment::{Experiment, Required};
 use crate::question::Max;
 use crate::scope::{Gap, Limit, Scope};
@@ -47,12 +48,8 @@ use crate::task::Task;
 /// Returns true if evidence is about the code and the group that were asked.
 pub(super) fn is_same_subject(asked: &Experiment, evidence: &Evidence) -> bool {
     let given = &evidence.experiment;
-    let is_same_size = match (&evidence.explored, asked.task) {
-        // A proof for all sizes varies those of n and f that its question leaves out.
-        (Explored::Sizes(_), Task::AllSizes) => given.question.group == asked.question.group,
-        (Explored::Sizes(_), _) | (_, Task::AllSizes) => false,
-        _ => given.group == asked.group,
-    };
+    // Each group belongs to a question about all sizes. The scope of a proof says which it covers.
+    let is_same_size = asked.task == Task::AllSizes || given.group == asked.group;
     is_same_size
         && given.descriptor.name == asked.descriptor.name
         && given.mutation() == asked.mutation()
@@ -70,6 +67,13 @@ pub(super) fn settles(asked: &Experiment, evidence: &Evidence, finding: &Finding
 /// `with_least_defaults` gives the limits that it leaves out the smallest bounds that a check may
 /// choose.
 fn sufficient_scope(asked: &Experiment, evidence: &Evidence) -> Scope {
+    if let Some(sizes) = asked.sizes {
+        // Who asks for the weakest bound leaves the sizes to the prover.
+        let found = evidence.theorem().filter(|_| asked.question.search.weakest_bound);
+        let mut sufficient = asked.scope.clone();
+        sufficient.start.sizes = Some(found.map_or(sizes, |theorem| theorem.sizes));
+        return sufficient;
+    }
     if !asked.is_bounded() {
         return asked.scope.clone();
     }
@@ -117,12 +121,52 @@ pub(super) fn proves_within_bounds(
     }
 
     let may_have_bounds = match asked.task {
+        Task::AllSizes => false,
         Task::AllBallots => evidence.ballots().is_some(),
         _ => !asked.is_bounded() && is_meant_as_proof(asked, evidence, covered),
     };
     may_have_bounds
         && is_same_subject(asked, evidence)
         && covered.gaps(&asked.scope).iter().all(|gap| is_left_to_the_plan(asked, gap))
+}
+
+/// Returns true if the question asks for a proof of this requirement for all sizes or all ballots,
+/// so that runs without a violation are no answer.
+///
+/// A protocol promises many requirements that no such proof covers, such as progress. Those are
+/// tested, unless the user has named them, or has written them as safety of the protocol.
+pub(crate) fn needs_proof<'e>(
+    asked: &Experiment,
+    evidence: impl IntoIterator<Item = &'e Evidence>,
+    required: &Required,
+) -> bool {
+    if !matches!(asked.task, Task::AllSizes | Task::AllBallots) {
+        return false;
+    }
+    if !asked.question.subject.require.is_empty() {
+        return true;
+    }
+
+    let proves_something = |found: &Evidence| {
+        let mut findings = found.findings.iter();
+        findings.any(|(required, finding)| !is_no_panic(required.name) && !finding.is_open())
+    };
+    let mut proofs = Vec::from_iter(evidence);
+    proofs.retain(|found| found.ballots().is_some() || found.theorem().is_some());
+    let is_of_quorums =
+        |found: &&Evidence| found.theorem().is_some_and(|theorem| theorem.is_of_quorums);
+    if proofs.iter().any(is_of_quorums) {
+        return true;
+    }
+
+    let is_covered = proofs.iter().any(|found| {
+        !matches!(
+            found.finding(required.name),
+            None | Some(Finding::Open(OpenReason::BeyondMethod))
+        )
+    });
+    let is_own_safety = required.is_own && !required.class.is_progress();
+    is_covered || is_own_safety || !proofs.into_iter().any(proves_something)
 }
 
 /// Returns false for a search whose bounds are so narrow that it can only find bugs. A saturated

@@ -63,10 +63,10 @@ impl Verdict {
     /// Asserts that every run within the bounds was searched, and none violates a requirement.
     ///
     /// # Panics
-    /// If the outcome is not a proof.
+    /// If the outcome is not a proof, or the proof needs an assumption that nobody has declared.
     #[track_caller]
     pub fn assert_proved(&self) {
-        self.expect(self.outcome == Outcome::Proved, "a proof");
+        self.expect(self.outcome == Outcome::Proved && !self.extent.is_conditional(), "a proof");
     }
 
     /// Asserts that no violation was found.

@@ -30,7 +30,7 @@ use quorate_kernel::any::is_no_panic;
 
 use super::bounds::inputs_of_proposers;
 use super::scheduler::Scheduler;
-use crate::ballot_certificate;
+use super::theorem::CALM_WORK;
 use crate::ballot_refusals::ADVICE_ON_OUTPUTS;
 use crate::engine::{Engine, NetworkRunner, TERMINATION};
 use crate::error::Result;
@@ -92,7 +92,8 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<End
     let required = asked.requirements()?.required;
     let names_termination = asked.task == Task::AllBallots
         && !asked.question.subject.require.is_empty()
-        && required.iter().any(|required| required.name == TERMINATION);
+        && required.iter().any(|required| required.name == TERMINATION)
+        && !is_settled(asked, &scheduler.ledger.evidence, TERMINATION);
     if !names_termination {
         return prove_safety(scheduler, asked);
     }
@@ -151,6 +152,15 @@ fn attempt_termination(scheduler: &mut Scheduler, asked: &Experiment) -> Result<
 
     let mut question = asked.question.clone();
     question.subject.require = vec![TERMINATION.into()];
+
+    // The theorems have conditions, which the protocol's real timers may never meet.
+    let unlimited = asked.restricted(question.clone(), &Limits::default())?;
+    let calm = scheduler.attempt("termination", &unlimited, Engine::Calm, Some(CALM_WORK))?;
+    if calm.is_violated() {
+        let is_beyond = calm.counterexamples().any(|(_, found)| exceeds_limits(asked, found));
+        return Ok(if is_beyond { no_proof_of_termination(asked, BEYOND_BOUNDS) } else { calm });
+    }
+
     let experiment = asked.restricted(question.clone(), &without_bounds(asked))?;
     let work = Some(work_of_proof(asked));
     let evidence = scheduler.attempt("termination", &experiment, Engine::Termination, work)?;
@@ -202,7 +212,6 @@ fn prove_safety(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending>
                 });
             }
         }
-        notes.extend(ballot_certificate::write(asked, &scheduler.ledger.evidence)?);
         scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
     }
     Ok(ending)

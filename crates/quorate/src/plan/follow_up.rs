@@ -32,19 +32,21 @@
 
 use quorate_kernel::any::NO_DEADLOCK;
 use quorate_kernel::{Assumption, Faults, Group, Links};
+use quorate_trace::Outcome;
 
-use super::assumptions;
 use super::bounds::with_one_parameter_changed;
 use super::breadth_first::{BRIEF, briefly, scaled, with_work};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use crate::engine::NetworkRunner;
+use super::{Stages, assumptions};
+use crate::engine::{Engine, NetworkRunner};
 use crate::error::Result;
 use crate::evidence::{AssumptionTest, Evidence, Finding};
 use crate::experiment::{ALL_SERVED, Experiment};
-use crate::judge::violations;
+use crate::judge::{Verdict, judge, violations};
 use crate::note::Note;
-use crate::question::Question;
+use crate::question::{Files, Question};
+use crate::task::Task;
 use crate::work::Work;
 
 /// The most combinations of parameters that are searched. The others get random runs.
@@ -55,6 +57,9 @@ const UNSATURATED_MAX: usize = 4;
 const VARIATIONS_WORK: Work = Work::seconds(2.0);
 /// The work of the first search of one variation.
 const VARIATION_WORK: Work = Work::STATE.times(50_000);
+
+/// The work of the random runs of a setting that is not searched.
+const FEW_RUNS_WORK: Work = Work::seconds(0.03);
 
 /// Returns true if the question asks for what the protocol claims, and for nothing else.
 fn is_plain(asked: &Experiment) -> bool {
@@ -116,8 +121,8 @@ pub(super) fn variations(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     }
 
     // Where the question itself is too large to prove, the guided searches vary it to more effect.
-    let mut questions =
-        if scheduler.ledger.is_proved() { other_settings(asked) } else { Vec::new() };
+    let is_proved_by_search = scheduler.ledger.is_proved() && !scheduler.ledger.has_theorem();
+    let mut questions = if is_proved_by_search { other_settings(asked) } else { Vec::new() };
     questions.extend(with_one_more_process(asked));
     let others = questions.into_iter().filter_map(|question| asked.try_with(question));
 
@@ -151,6 +156,68 @@ pub(super) fn variations(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
         }
     }
     Ok(())
+}
+
+/// Checks the other values that the protocol lists for its parameters, by the plan `answer`. This
+/// is for the questions whose searches have not varied them.
+pub(super) fn settings(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    answer: Stages,
+) -> Result<()> {
+    let ledger = &scheduler.ledger;
+    let has_theorem = ledger.has_theorem();
+    let is_trusted = asked.capabilities.trusts_declarations();
+    let are_varied = asked.has_variations
+        && matches!(asked.task, Task::Check | Task::Guided(_))
+        && (asked.network.is_none() || !asked.is_bounded());
+    let is_wanted = has_theorem || !are_varied && !is_trusted;
+    if !asked.has_open_settings || !is_wanted || !ledger.is_clean() || ledger.is_stopped() {
+        return Ok(());
+    }
+
+    let first = judge(asked, &ledger.evidence)?;
+    let mut work_left = scaled(asked, VARIATIONS_WORK).max(ledger.work());
+    let mut unproved = None;
+    for mut question in other_settings(asked) {
+        question.files = Files::default();
+        let Some(setting) = asked.try_with(question) else { continue };
+
+        // Conformance tests check the claims of a trusted protocol, so a few runs are enough.
+        let is_whole = !is_trusted && work_left > Work::ZERO;
+        let stages = if is_whole { answer } else { a_few_runs };
+        let ledger = scheduler.ask("setting", &setting, stages)?;
+        work_left = work_left.without(ledger.work());
+
+        let is_alike = is_whole && is_as_proved(&judge(&setting, &ledger.evidence)?, &first);
+        if is_alike || ledger.violation().is_some() {
+            scheduler.accept(evidence_of_variation(&setting, &ledger));
+        } else if !is_trusted {
+            unproved.get_or_insert(Note::SettingUnproved(Box::new(setting.question.bare())));
+        }
+        if !scheduler.ledger.is_clean() {
+            return Ok(());
+        }
+    }
+    if let Some(note) = unproved {
+        scheduler.accept(Evidence::of_note(asked, note));
+    }
+    Ok(())
+}
+
+/// Makes a few random runs, unless the question has bounds, to which they would not keep.
+fn a_few_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    if asked.network.is_some() && asked.is_bounded() || asked.open_threshold().is_some() {
+        return Ok(());
+    }
+    scheduler.run("sample", asked, Engine::Sample, Some(FEW_RUNS_WORK))
+}
+
+/// Returns true if a verdict proves each requirement that the `first` one does, for as many sizes.
+fn is_as_proved(verdict: &Verdict, first: &Verdict) -> bool {
+    let proved = verdict.names(Outcome::Proved);
+    first.names(Outcome::Proved).iter().all(|name| proved.contains(name))
+        && first.extent.sizes.is_none_or(|sizes| verdict.extent.sizes == Some(sizes))
 }
 
 /// Returns what the ledger of a variation means for the first question: its counterexample counts,
@@ -260,7 +327,7 @@ fn only_unsaturated(variation: &Experiment) -> Option<Experiment> {
 pub(super) fn reachability(
     scheduler: &mut Scheduler,
     asked: &Experiment,
-    answer: fn(&mut Scheduler, &Experiment) -> Result<()>,
+    answer: Stages,
 ) -> Result<()> {
     if !is_plain(asked) || scheduler.ledger.violation().is_some() {
         return Ok(());

@@ -349,22 +349,19 @@ impl<'p> Portfolio<'p> {
         if !evidence.is_violated() {
             evidence.notes.extend(note_on_variations(self.asked, &results));
         }
-        // A short budget plans fewer jobs than a plain check has, and the verdict must say so.
-        if !results.is_empty() && in_passes < self.jobs_within(self.work(None)) {
-            evidence.stopped.get_or_insert(Stop::TIME);
-        }
         scheduler.accept(evidence);
         Ok(())
     }
 
     /// Returns the work of the broad and deep jobs. It grows with the share that the question asks
-    /// for, or else with the budget.
+    /// for, or else with a long budget. A short budget plans as much as none, so that a check which
+    /// ends in time has its usual verdict.
     fn work(&self, budget: Option<Duration>) -> Work {
         let usual = USUAL_WORK.divided_by(if self.is_proved { PROVED_DIVISOR } else { 1 });
         match budget {
             Some(budget) if !matches!(self.asked.task, Task::Guided(_)) => {
                 // Half of a longer budget is left to the proofs.
-                let budget = budget.min(budget / 2 + USUAL_BUDGET / 2).min(BUDGET_MAX);
+                let budget = (budget / 2 + USUAL_BUDGET / 2).clamp(USUAL_BUDGET, BUDGET_MAX);
                 usual.divided_by(USUAL_BUDGET.as_millis() as u64).times(budget.as_millis() as u64)
             }
             _ => Work(self.asked.share_of(usual.0)),

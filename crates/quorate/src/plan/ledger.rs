@@ -20,6 +20,8 @@
 //! - A *guided* search makes runs that the fuzzer steers. It can find a counterexample, and proves
 //!   nothing.
 
+use quorate_kernel::any::is_no_panic;
+
 use crate::engine::{Engine, Job};
 use crate::evidence::{Counterexample, Evidence, Finding, Saving, Source, Stop};
 use crate::experiment::{Experiment, Required};
@@ -107,9 +109,26 @@ impl Ledger {
         evidence.rfind(|found| found.network_search().is_some() && !found.is_saturated())
     }
 
-    /// Returns true if a saturated search has been finished.
-    pub(super) fn has_saturated_search(&self) -> bool {
-        self.evidence.iter().any(Evidence::is_saturated)
+    /// Returns true if a theorem for all sizes has proved something.
+    pub(super) fn has_theorem(&self) -> bool {
+        self.evidence.iter().any(|evidence| {
+            let mut findings = evidence.findings.iter();
+            evidence.theorem().is_some()
+                && findings
+                    .any(|(required, finding)| finding.holds() && !is_no_panic(required.name))
+        })
+    }
+
+    /// Returns true if a theorem or a saturated search has given a proof, so that a breadth-first
+    /// search is not the only hope for one.
+    pub(super) fn has_other_proof(&self) -> bool {
+        self.has_theorem() || self.evidence.iter().any(Evidence::is_saturated)
+    }
+
+    /// Returns true if some runs could have violated a requirement, and none has.
+    pub(super) fn has_exercised(&self, name: &str) -> bool {
+        let mut findings = self.evidence.iter().filter_map(|evidence| evidence.finding(name));
+        findings.any(Finding::is_exercised)
     }
 
     /// Returns true if some search has shown that a requirement holds within its bounds.
@@ -165,6 +184,7 @@ fn outcome_of(job: &Job, evidence: &Evidence) -> JobOutcome {
     let is_search = matches!(
         job.engine,
         Engine::Search(_)
+            | Engine::Rounds
             | Engine::Clocks
             | Engine::Saturate(_)
             | Engine::Ballots
@@ -174,6 +194,10 @@ fn outcome_of(job: &Job, evidence: &Evidence) -> JobOutcome {
     match evidence.stopped {
         Some(Stop::Engine(_)) => JobOutcome::Stopped,
         Some(Stop::States) => JobOutcome::Unfinished,
+        None if evidence.theorem().is_some_and(|theorem| theorem.proved.is_some()) => {
+            JobOutcome::Proved
+        }
+        None if evidence.theorem().is_some() => JobOutcome::Unproved,
         None if evidence.findings.iter().any(|(_, finding)| finding.holds()) => {
             JobOutcome::Finished
         }

@@ -19,6 +19,7 @@
 //!   search within bounds can do. Otherwise it is about every run.
 //! - A *library* is outside code behind an adapter. Its states are *opaque* (`has_opaque_states`):
 //!   the engines know only their names, and each new step is slow.
+//! - A *theorem* is a proof for all sizes: for every n and f within the protocol's bound.
 //! - A *ballot* is a numbered attempt to lead, such as a term of Raft. The *search by ballots* is a
 //!   saturated search that proves safety for any number of them. `Task::AllBallots` asks for that
 //!   proof.
@@ -42,6 +43,7 @@ mod ballots;
 mod bounded;
 mod bounds;
 mod breadth_first;
+mod certificate;
 mod clocks;
 mod deepening;
 mod finite;
@@ -52,26 +54,33 @@ mod rounds;
 mod saturated;
 mod scheduler;
 mod sharing;
+mod sizes;
 mod smaller_cases;
 mod so_far;
+mod theorem;
 mod unbounded;
+#[cfg(feature = "all-sizes")]
+mod unproved_sizes;
 mod unreachable_bounds;
 
 use quorate_kernel::Faults;
-use quorate_trace::Outcome;
 
 pub(crate) use self::ledger::Ledger;
 use self::scheduler::Scheduler;
 pub(crate) use self::so_far::SoFar;
-use crate::all_sizes::{self, OneSize};
 use crate::engine::{Engine, RoundsRunner, Search, check_clocks, check_unscripted};
 use crate::error::{Result, refuse};
-use crate::evidence::{Evidence, Finding};
-use crate::experiment::{Experiment, Unclaimed};
-use crate::judge::{Verdict, exceeds_limits, judge, violations};
+use crate::evidence::Finding;
+use crate::experiment::{Experiment, Required, Unclaimed};
+use crate::judge::{Verdict, exceeds_limits, is_settled, judge, needs_proof};
+use crate::note::Note;
 use crate::question::{self, Max};
 use crate::scope::{InfiniteRuns, Limit, Limits};
+use crate::status::Status;
 use crate::task::Task;
+
+/// Some stages of a plan.
+type Stages = fn(&mut Scheduler, &Experiment) -> Result<()>;
 
 /// Carries out the plan of a question, and reports each interim verdict. Between its jobs, it keeps
 /// `so_far` up to date.
@@ -84,36 +93,11 @@ pub(crate) fn gather(asked: &Experiment, so_far: &SoFar) -> Result<Ledger> {
     sharing::check(asked)?;
 
     so_far.update(&Ledger::new(asked));
-    if let Some(ledger) = whole_theorem(asked)? {
-        return Ok(ledger);
-    }
-
     let mut scheduler = Scheduler::new(asked, asked.task.is_check().then_some(so_far));
     answer(&mut scheduler, asked)?;
+    follow_up::settings(&mut scheduler, asked, answer)?;
+    certificate::write(&mut scheduler, asked)?;
     Ok(scheduler.ledger)
-}
-
-/// Tries the proof for all sizes and ballots, if the protocol was written for it and the check
-/// names no particular system. If that proves all requirements, nothing is left to search or to
-/// sample.
-///
-/// A question with a parameter or a mutant takes the usual course, because those may make proposers
-/// duel for ever, which the condition of this proof would hide.
-fn whole_theorem(asked: &Experiment) -> Result<Option<Ledger>> {
-    let is_declared = asked.code.anonymous.as_ref().is_some_and(|code| code.is_declared);
-    let is_plain = asked.task == Task::Check
-        && asked.question.key_other_than(&["seed"]).is_none()
-        && asked.question.files == question::Files::default()
-        && asked.resources.sharing.is_none();
-    if !is_declared || !is_plain || !matches!(asked.faults, Faults::None | Faults::Crash) {
-        return Ok(None);
-    }
-
-    let all_sizes = asked.with(asked.question.clone().all_sizes())?;
-    let Some(evidence) = all_sizes::whole_proof(&all_sizes)? else { return Ok(None) };
-    let mut scheduler = Scheduler::new(&all_sizes, None);
-    scheduler.accept(evidence);
-    Ok(Some(scheduler.ledger))
 }
 
 impl Ledger {
@@ -140,19 +124,16 @@ fn answer(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         }
         // The states of a library seldom recur, so no search of all runs gets past an election.
         _ if is_library => only_guided(scheduler, asked),
-        Task::AllSizes => {
-            let evidence = all_sizes::prove(asked, check_one_size)?;
-            scheduler.accept(evidence);
-            Ok(())
-        }
+        Task::AllSizes => sizes::check(scheduler, asked, answer, check_group),
         Task::Check | Task::AllBallots | Task::Bivalence(_) | Task::Probabilities(_) => {
-            check(scheduler, asked)
+            theorem::prove(scheduler, asked)?;
+            check_group(scheduler, asked)
         }
     }
 }
 
-/// The stages of a check of one group.
-fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+/// The stages of a check of one group, for all that a theorem has left open.
+fn check_group(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     // 1. The requirements come first, since a counterexample makes all later stages needless.
     let mut searched = None;
     if asked.task == Task::AllBallots {
@@ -170,21 +151,21 @@ fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     // 4. Only now is it known which proofs stand, and so which assumptions are worth testing.
     assumptions::test(scheduler, asked)?;
 
-    // 5. A proof for all sizes is only a remark on a clean verdict, so it may not delay one.
-    if scheduler.ledger.is_clean() {
-        let notes = Vec::from_iter(all_sizes::note(asked));
-        scheduler.accept(Evidence { notes, ..Evidence::new(asked) });
-    }
-
-    // 6. If any stage was stopped, a checkpoint must exist to continue from.
+    // 5. If any stage was stopped, a checkpoint must exist to continue from.
     sharing::save_if_stopped(scheduler, searched.as_ref())
 }
 
 /// Searches for the requirements of a question. Returns the experiment of its breadth-first search,
 /// if it has one.
 fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
+    if !scheduler.ledger.is_clean() {
+        return Ok(None);
+    }
     if asked.network.is_none() {
         rounds::check(scheduler, asked)?;
+        return Ok(None);
+    }
+    if scheduler.ledger.is_proved() {
         return Ok(None);
     }
 
@@ -202,9 +183,42 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experi
     }
 }
 
-/// Tries the proof for any number of ballots. If that fails, the usual searches look for a
-/// counterexample, since a failed proof is none.
+/// Proves what it can for any number of ballots, and tests the other requirements.
 fn prove_for_all_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    let is_named = !asked.question.subject.require.is_empty();
+    let unsettled = |ledger: &Ledger| -> Result<Vec<Required>> {
+        let mut required = asked.requirements()?.required;
+        required.retain(|required| !is_settled(asked, &ledger.evidence, required.name));
+        Ok(required)
+    };
+
+    let may_be_proved = |required: &Required| is_named || !required.class.is_progress();
+    if scheduler.ledger.is_clean() && unsettled(&scheduler.ledger)?.iter().any(may_be_proved) {
+        search_by_ballots(scheduler, asked)?;
+    }
+
+    // The proof leaves out progress, and what reads more than outputs. No run has judged those yet.
+    let mut untested = unsettled(&scheduler.ledger)?;
+    untested.retain(|required| !scheduler.ledger.has_exercised(required.name));
+    if is_named || untested.is_empty() || !scheduler.ledger.is_clean() {
+        return Ok(());
+    }
+    let mut question = asked.question.clone().group(asked.group);
+    question.subject.rounds = None;
+    question.subject.require = untested.iter().map(|required| required.name.into()).collect();
+    let usual = asked.with(question)?;
+
+    // Random runs keep to no bounds.
+    if usual.is_bounded() {
+        breadth_first::briefly(scheduler, &usual)
+    } else {
+        guided::sample(scheduler, &usual)
+    }
+}
+
+/// Tries the search by ballots. If that fails, the usual searches look for a counterexample, since
+/// a failed proof is none.
+fn search_by_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     let usual = usual_check_of_safety(asked)?;
 
     // Random runs tell whether the protocol asks for ballots at all. An interpreter can afford few
@@ -229,11 +243,18 @@ fn prove_for_all_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     scheduler.accept(probe);
 
     let ending = ballots::prove(scheduler, asked)?;
-    let outcome = judge(asked, &scheduler.ledger.evidence)?.outcome;
-    let is_proved = matches!(outcome, Outcome::Proved | Outcome::NotTested);
+    let verdict = judge(asked, &scheduler.ledger.evidence)?;
+    let is_proved = verdict.requirements.iter().all(|judgment| {
+        judgment.status != Status::Open
+            || !needs_proof(asked, &scheduler.ledger.evidence, &judgment.required)
+    });
+
     // An obstacle that shows only with more inputs may well be a bug.
     let is_suspect = ending == ballots::Ending::ObstacleBeyondProof;
     if scheduler.ledger.is_clean() && (!is_proved || is_suspect) {
+        // The user has asked for the proof, and must not wait for a search to learn why it fails.
+        let is_reason = |note: &&Note| note.is_refusal();
+        scheduler.report_notes(verdict.notes.iter().filter(is_reason));
         search(scheduler, &usual)?;
     }
     Ok(())
@@ -336,21 +357,4 @@ fn check_unclaimed(
         guided::sample(scheduler, &with_all_requirements(asked))?;
     }
     Ok(())
-}
-
-/// Returns what the judge says of a question about one size.
-fn check_one_size(asked: &Experiment) -> Result<OneSize> {
-    let mut scheduler = Scheduler::new(asked, None);
-    answer(&mut scheduler, asked)?;
-
-    let evidence = &scheduler.ledger.evidence;
-    let verdict = judge(asked, evidence)?;
-    let is_whole = !verdict.extent.is_within_bounds && verdict.extent.only_if.is_empty();
-
-    let found = violations(asked, evidence).into_iter();
-    let found = found.map(|violation| (*violation.required, violation.counterexample.clone()));
-    Ok(OneSize {
-        violations: found.collect(),
-        is_proved: verdict.outcome == Outcome::Proved && is_whole,
-    })
 }

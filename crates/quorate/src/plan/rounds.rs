@@ -21,38 +21,49 @@
 use quorate_kernel::{Faults, Group};
 
 use super::scheduler::Scheduler;
-use super::unbounded::SEARCHED_UNASKED;
 use super::{follow_up, guided};
 use crate::engine::{Engine, RoundsRunner, tight_groups};
 use crate::error::Result;
+use crate::evidence::{Evidence, Explored};
 use crate::experiment::Experiment;
-use crate::question::Question;
+use crate::question::{Question, SEARCHED_MAX};
 use crate::scope::Limit;
 use crate::work::Work;
 
 /// The work of the random runs of each group that tolerates one fault more.
 const LARGER_GROUP_WORK: Work = Work::seconds(0.1);
 
+/// The work of the search for the requirements that a theorem has left open.
+const REMAINDER_WORK: Work = Work::seconds(2.0);
+/// The fewest processes among which several traitors have so many lies that random runs come first.
+const LARGE_N: u16 = 7;
+
 /// Searches the group of the question, and its neighbours if the question has variations.
 pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     let Group { n, f } = asked.group;
     let runner = RoundsRunner::new(asked)?;
-    runner.check_searchable()?;
 
-    if !asked.has_variations {
-        // Against several traitors in a large group the search may never end, so random runs get
-        // the first chance to find a counterexample.
-        if asked.faults == Faults::Byzantine && f > 1 && n > SEARCHED_UNASKED {
-            guided::sample(scheduler, asked)?;
+    // 1. The group of the question. The protocol declares in which a search would take too long.
+    let is_searched = |evidence: &Evidence| matches!(evidence.explored, Explored::Rounds);
+    if scheduler.ledger.evidence.iter().any(is_searched) || scheduler.ledger.is_proved() {
+        // The stage of the theorem has left nothing to do.
+    } else if scheduler.ledger.has_theorem() {
+        guided::sample(scheduler, asked)?;
+        if n <= SEARCHED_MAX && scheduler.ledger.is_clean() {
+            scheduler.run("search", asked, Engine::Rounds, Some(REMAINDER_WORK))?;
         }
-        return search_if_clean(scheduler, "search", asked);
-    }
-
-    // 1. The usual group. The protocol declares in which groups a search would take too long.
-    if asked.descriptor.slow_groups.contains(&(n, f)) {
+    } else if asked.has_variations && asked.descriptor.slow_groups.contains(&(n, f)) {
+        runner.check_searchable()?;
         guided::sample(scheduler, asked)?;
     } else {
+        runner.check_searchable()?;
+        if !asked.has_variations && asked.faults == Faults::Byzantine && f > 1 && n >= LARGE_N {
+            guided::sample(scheduler, asked)?;
+        }
         search_if_clean(scheduler, "search", asked)?;
+    }
+    if !asked.has_variations {
+        return Ok(());
     }
 
     // 2. The neighbouring groups, where a threshold that is off by one shows.

@@ -32,6 +32,7 @@ use crate::error::Result;
 use crate::evidence::{Evidence, Stop};
 use crate::experiment::Experiment;
 use crate::judge::judge;
+use crate::note::Note;
 use crate::progress::{Progress, report, simulating};
 use crate::work::Work;
 
@@ -146,14 +147,53 @@ impl Scheduler {
         self.accept(evidence);
     }
 
+    /// Takes back what the searches that have run out of work have left open. What they have
+    /// decided stays.
+    pub(super) fn forget_unfinished_searches(&mut self) {
+        for evidence in &mut self.ledger.evidence {
+            if evidence.stopped == Some(Stop::States) {
+                evidence.stopped = None;
+                evidence.findings.retain(|(_, finding)| !finding.is_open());
+                if evidence.findings.is_empty() {
+                    *evidence = Evidence::new(&evidence.experiment);
+                }
+            }
+        }
+    }
+
     /// Notes that the plan is not carried out whole.
     pub(super) fn stop(&mut self, why: Stop) {
         self.accept(Evidence { stopped: Some(why), ..Evidence::new(&self.ledger.asked) });
     }
 
+    /// Gives the evidence of a follow-up question to the ledger.
+    pub(super) fn adopt(&mut self, evidence: impl IntoIterator<Item = Evidence>) {
+        for evidence in evidence {
+            self.accept(evidence);
+        }
+    }
+
     /// Lets some `stages` answer a follow-up question, and returns that question's ledger. Its jobs
     /// are recorded here too, with this `purpose`.
     pub(super) fn ask(
+        &mut self,
+        purpose: &'static str,
+        follow_up: &Experiment,
+        stages: impl FnOnce(&mut Self, &Experiment) -> Result<()>,
+    ) -> Result<Ledger> {
+        let ledger = self.ask_aside(purpose, follow_up, stages)?;
+
+        // If the follow-up question was stopped, the plan of this question is not whole either.
+        let mut stops = ledger.evidence.iter().filter_map(|evidence| evidence.stopped);
+        if let Some(spent) = stops.find(|stop| !matches!(*stop, Stop::States | Stop::HALT)) {
+            self.stop(spent);
+        }
+        Ok(ledger)
+    }
+
+    /// Does what [`Self::ask`] does, for a question with a budget of its own. Only an interruption
+    /// of it stops this question too.
+    pub(super) fn ask_aside(
         &mut self,
         purpose: &'static str,
         follow_up: &Experiment,
@@ -174,13 +214,8 @@ impl Scheduler {
             record.question.get_or_insert_with(|| Box::new(follow_up.question.bare()));
             self.ledger.records.push(record);
         }
-
-        // If the follow-up question was stopped, the plan of this question is not whole either.
-        let mut stops = ledger.evidence.iter().filter_map(|evidence| evidence.stopped);
         if ledger.is_interrupted() {
             self.stop(Stop::HALT);
-        } else if let Some(spent) = stops.find(|stop| *stop != Stop::States) {
-            self.stop(spent);
         }
         Ok(ledger)
     }
@@ -259,6 +294,18 @@ impl Scheduler {
             None => return true,
         };
         line == interim.line || self.report_line(line)
+    }
+
+    /// Tells the user some notes at once, which the verdict will have too.
+    pub(super) fn report_notes<'n>(&mut self, notes: impl Iterator<Item = &'n Note>) {
+        for note in notes {
+            self.report_line(note.to_string());
+        }
+        // The verdict so far says less than these notes, so it must not follow them.
+        if let Some(interim) = &mut self.interim {
+            interim.so_far.update(&self.ledger);
+            interim.has_news = false;
+        }
     }
 
     /// Tells the user what is known so far. Returns false if the user has interrupted.

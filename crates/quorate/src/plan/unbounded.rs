@@ -52,13 +52,12 @@ use crate::engine::{Engine, NetworkRunner, Search, may_be_sparse};
 use crate::error::Result;
 use crate::evidence::{Evidence, Stop};
 use crate::experiment::Experiment;
-use crate::judge::needs_asynchrony;
+use crate::judge::{is_settled, needs_asynchrony};
+use crate::question::SEARCHED_MAX;
 use crate::scope::Limit;
 use crate::task::Task;
 use crate::work::Work;
 
-/// The largest group that is searched if no bounds are given.
-pub(super) const SEARCHED_UNASKED: u16 = 6;
 /// The work of the random runs that tell early whether anything breaks.
 pub(super) const PROBE: Work = Work::EVENT.times(20_000);
 /// The same for code that is replayed. Its states never merge, so random runs reach a deep bug long
@@ -69,12 +68,16 @@ const SMALL: Work = Work::STATE.times(150_000);
 /// The work of the last search for a question that has no other proof.
 const LAST_SEARCH: Work = Work::STATE.times(10_000_000);
 
+/// If each level of a search has so many times the states of the one before, the last search would
+/// get only two levels further.
+const HOPELESS_GROWTH: u64 = 3;
+
 /// What the stages of one check share.
 struct Stages<'a> {
     asked: &'a Experiment,
     /// Whether the protocol may be searched breadth first at all.
     is_searchable: bool,
-    /// The narrow experiment, if the protocol is searchable and the group is small.
+    /// The narrow experiment, if a search can take the protocol and the group.
     narrow: Option<Experiment>,
     /// Whether the saturated search can prove some requirement. If so, a large breadth-first search
     /// would only delay that proof, and is put off.
@@ -86,9 +89,13 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     let runner = NetworkRunner::new(asked)?;
     // A protocol may turn its default search off. `may_deepen` is true if it leaves the bounds of
     // that search to the plan.
-    let is_searchable = asked.descriptor.search.enabled || may_deepen(asked);
+    let mut is_searchable = asked.descriptor.search.enabled || may_deepen(asked);
     if is_searchable {
-        runner.check_searchable()?;
+        // Beside a theorem, random runs are enough for what no search can take.
+        match runner.check_searchable() {
+            Err(_) if scheduler.ledger.has_theorem() => is_searchable = false,
+            result => result?,
+        }
     }
 
     // 1. Liveness that the user names gets a search of its own, since the later stages give the
@@ -107,7 +114,7 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
 
     let mut stages =
         Stages { asked, is_searchable, narrow: None, has_monotone: !runner.monotone().is_empty() };
-    if is_searchable && asked.group.n <= SEARCHED_UNASKED {
+    if is_searchable && asked.everyone().n <= SEARCHED_MAX {
         stages.narrow = Some(first_experiment(asked)?);
     }
 
@@ -174,7 +181,11 @@ impl<'a> Stages<'a> {
 
     /// Proves the monotone requirements: for all ballots if possible, and else within small bounds.
     fn prove(&self, scheduler: &mut Scheduler) -> Result<Option<Deepening<'a>>> {
-        if self.asked.group.n > SEARCHED_UNASKED {
+        let runner = NetworkRunner::new(self.asked)?;
+        let evidence = &scheduler.ledger.evidence;
+        let is_open = |name: &&str| !is_settled(self.asked, evidence, name);
+        let is_done = scheduler.ledger.has_theorem() && !runner.monotone().iter().any(is_open);
+        if is_done || self.asked.everyone().n > SEARCHED_MAX {
             return Ok(None);
         }
 
@@ -196,7 +207,7 @@ impl<'a> Stages<'a> {
         let Some(narrow) = &self.narrow else { return Ok(()) };
 
         // Beside a proof within bounds, that search is worth its work only if it may prove more.
-        let has_proof = scheduler.ledger.has_saturated_search();
+        let has_proof = scheduler.ledger.has_other_proof();
         let is_worthwhile = !has_proof || may_cover_every_run(&scheduler.ledger);
         if self.has_monotone && is_worthwhile && has_too_many_states(&scheduler.ledger, narrow) {
             search_narrow(scheduler, narrow, first_work(self.asked), has_proof)?;
@@ -211,14 +222,40 @@ impl<'a> Stages<'a> {
             return Ok(());
         }
 
+        // For a standard problem the narrow search only looks for bugs, unless it may cover every
+        // run. Its requirements are tested whether or not it ends.
+        let ledger = &scheduler.ledger;
+        let is_proof = self.asked.descriptor.has_own_problem;
+        let is_promising = !is_hopeless(ledger) && (is_proof || may_cover_every_run(ledger));
+        let is_shared = self.asked.resources.sharing.is_some();
+
         // Unless the user has provided for a long search, it is made only as a last resort.
-        let has_proof = scheduler.ledger.has_saturated_search();
-        let is_last_resort = !has_proof && has_too_many_states(&scheduler.ledger, narrow);
-        if expects_long_search(self.asked) || is_last_resort {
+        let has_proof = ledger.has_other_proof();
+        let is_last_resort = !has_proof && has_too_many_states(ledger, narrow);
+        let is_wanted = if expects_long_search(self.asked) {
+            is_proof || is_promising || is_shared
+        } else {
+            is_last_resort && (is_promising || is_shared)
+        };
+        if is_wanted {
             run_last_search(scheduler, narrow, first_options(self.asked, has_proof))?;
+        }
+
+        if !is_proof {
+            scheduler.forget_unfinished_searches();
         }
         Ok(())
     }
+}
+
+/// Returns true if the states of the last search have grown so fast that more work would not finish
+/// it.
+fn is_hopeless(ledger: &Ledger) -> bool {
+    let Some(found) = ledger.last_search().and_then(Evidence::search_findings) else {
+        return false;
+    };
+    found.stopped.is_some()
+        && HOPELESS_GROWTH.saturating_pow(found.explored.depth) <= found.explored.states
 }
 
 /// Returns true if the user has given time for a long search, or continues one.

@@ -280,6 +280,8 @@ sections! {
         wide_fingerprints: bool = "",
         /// Explore every order of deliveries, even where they commute
         no_reduction: bool = "",
+        /// Search one group, even if a theorem for all sizes answers the question
+        no_theorem: bool = "",
         /// Coin flips may be unlucky for ever, so that probability 1 is not enough
         adversarial_coins: bool = "",
         /// Any running timer may fire, whatever its duration, as in the built-in protocols

@@ -251,6 +251,7 @@ fn compare_limits(covered: &Scope, asked: &Scope, gaps: &mut Gaps) {
 fn compare_starts(covered: &Start, asked: &Start, gaps: &mut Gaps) {
     let Start {
         group,
+        sizes,
         domain,
         commander,
         settings,
@@ -262,8 +263,16 @@ fn compare_starts(covered: &Start, asked: &Start, gaps: &mut Gaps) {
         has_requests_first,
     } = covered;
 
-    gaps.require(Dimension::N, group.n == asked.group.n);
-    gaps.require(Dimension::F, group.f == asked.group.f);
+    match (sizes, asked.sizes) {
+        (None, None) => {
+            gaps.require(Dimension::N, group.n == asked.group.n);
+            gaps.require(Dimension::F, group.f == asked.group.f);
+        }
+        (Some(sizes), None) => {
+            gaps.require(Dimension::N, sizes.contains(asked.group.n, asked.group.f));
+        }
+        (_, Some(_)) => gaps.require(Dimension::N, *sizes == asked.sizes),
+    }
     gaps.require(Dimension::Values, *domain == asked.domain);
     gaps.require(Dimension::Commander, *commander == asked.commander);
     gaps.require(Dimension::Rounds, *rounds == asked.rounds);

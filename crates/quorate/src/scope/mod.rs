@@ -28,6 +28,7 @@ use std::collections::BTreeMap;
 use quorate_checker::network::Durations;
 use quorate_kernel::{Domain, Faults, Group, Process, Timing, Value};
 use quorate_simulator::semantics::{FaultModel, SystemModel};
+use quorate_threshold::theorem::Sizes;
 
 pub(crate) use self::admission::RunFacts;
 pub use self::gaps::{Dimension, Gap};
@@ -60,6 +61,8 @@ pub(crate) struct Scope {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Start {
     pub(crate) group: Group,
+    /// The sizes whose groups take the place of `group`, if a theorem is about several.
+    pub(crate) sizes: Option<Sizes>,
     pub(crate) domain: Domain,
     /// The commander, the first king or the first leader.
     pub(crate) commander: Process,
@@ -116,6 +119,7 @@ impl Scope {
     pub(crate) fn faultless(group: Group, domain: Domain) -> Self {
         let start = Start {
             group,
+            sizes: None,
             domain,
             commander: Process::default(),
             settings: BTreeMap::new(),

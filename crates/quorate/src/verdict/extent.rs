@@ -31,6 +31,7 @@ use quorate_catalogue::coverage::Covered;
 use quorate_checker::network::Termination;
 use quorate_kernel::any::{Modality, is_no_panic};
 use quorate_kernel::{Assumption, ClockModel, Faults, Inputs, Links, Process, TimeBound, Timing};
+use quorate_threshold::theorem::Sizes;
 use quorate_trace::Outcome;
 
 use crate::assumed::{Assumed, Unbounded};
@@ -48,6 +49,8 @@ use crate::verdict::Report;
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Extent {
+    /// The sizes that every proof covers, if all are theorems for several sizes.
+    pub sizes: Option<Sizes>,
     /// What every proof covers without a bound, such as losses and restarts.
     pub unbounded: Vec<Unbounded>,
     /// The bounds that have ended some run, such as `1 timeout`.
@@ -102,6 +105,13 @@ pub(crate) struct Proof<'e> {
     pub(crate) evidence: &'e Evidence,
     /// The scope in whose every run the requirement holds.
     pub(crate) covered: &'e Scope,
+}
+
+impl Proof<'_> {
+    /// Returns true for a proof of termination for any number of ballots, which has a condition.
+    pub(crate) fn is_conditional(&self) -> bool {
+        self.required.class.is_liveness() && self.evidence.is_of_all_ballots()
+    }
 }
 
 impl Bound {
@@ -226,20 +236,10 @@ impl Extent {
             || proofs.iter().any(|proof| !is_no_panic(proof.required.name));
         let proofs = if has_proof { proofs } else { &[] };
 
-        if let Some(all_sizes) = &report.statistics.all_sizes
-            && all_sizes.is_of_ballots
-            && !is_violated
-            && has_proof
-        {
-            return Self::of_all_sizes_and_ballots(subject, proofs);
-        }
-
-        // A single run and a counterexample speak for themselves, and a proof for all sizes names
-        // its sizes.
-        if subject.task == Task::Run
-            || report.statistics.all_sizes.is_some()
-            || is_violated && !has_proof
-        {
+        // A single run and a counterexample speak for themselves, and so does a failed theorem.
+        let has_failed_theorem =
+            subject.task == Task::AllSizes && report.outcome == Outcome::Inconclusive;
+        if subject.task == Task::Run || (is_violated || has_failed_theorem) && !has_proof {
             return extent;
         }
 
@@ -270,6 +270,7 @@ impl Extent {
         }
 
         if leads_with_proof {
+            extent.sizes = sizes_of_all(subject, proofs);
             extent.unbounded = unbounded_in_all(proofs);
             extent.add_rules(subject, proofs, &coverage, evidence);
             extent.add_other_assumptions(subject, proofs, &coverage);
@@ -291,19 +292,6 @@ impl Extent {
         extent
     }
 
-    /// Describes a proof for all sizes and ballots, which has no bounds.
-    fn of_all_sizes_and_ballots(subject: &Experiment, proofs: &[Proof<'_>]) -> Self {
-        use Unbounded::{Ballots, Delays, Duplicates, Inputs, Losses, Restarts, Timeouts};
-
-        let mut unbounded = vec![Inputs, Delays, Losses, Duplicates];
-        unbounded.extend(subject.has_restarts().then_some(Restarts));
-        unbounded.extend([Timeouts, Ballots(subject.descriptor.ballots)]);
-
-        let has_liveness = proofs.iter().any(|proof| proof.required.class.is_liveness());
-        let assumes = Vec::from_iter(has_liveness.then_some(Assumed::Turns));
-        Self { unbounded, assumes, ..Self::default() }
-    }
-
     /// Returns the assumptions without which a proved requirement is known to fail, as clauses.
     pub(crate) fn needed(&self) -> Vec<&'static str> {
         let mut needed =
@@ -311,14 +299,13 @@ impl Extent {
         if self.assumes.iter().any(Assumed::is_usually_false) {
             needed.push("each call is one serializable transaction");
         }
-        // No protocol terminates in every run (Fischer, Lynch, Paterson 1985).
-        if self.assumes.contains(&Assumed::Turns) {
-            needed.push("processes take turns");
-        }
-        if self.assumes.contains(&Assumed::StrongDetector) {
-            needed.extend(["a leader stays trusted", "early messages wait"]);
-        }
         needed
+    }
+
+    /// Returns the condition under which termination is proved, if the proof has one. It is
+    /// sufficient, and the protocol may well terminate without it.
+    pub fn condition_of_termination(&self) -> Option<&Assumed> {
+        self.assumes.iter().find(|assumed| assumed.is_condition_of_termination())
     }
 
     /// Returns true if the verdict needs an assumption that nobody has declared.
@@ -419,8 +406,10 @@ impl Extent {
             if !proof.required.class.is_liveness() {
                 continue;
             }
-            if let Some(found) = proof.evidence.ballots() {
-                let rotates = found.termination == Some(Termination::ProvedByRotation);
+            if proof.is_conditional() {
+                let termination =
+                    proof.evidence.ballots().and_then(|found| found.termination.as_ref());
+                let rotates = termination == Some(&Termination::ProvedByRotation);
                 assumptions
                     .insert(0, if rotates { Assumed::StrongDetector } else { Assumed::Turns });
                 continue;
@@ -444,6 +433,14 @@ impl Extent {
             }
         }
     }
+}
+
+/// Returns the sizes that each of the proofs covers, unless that is only the group of a plain check.
+fn sizes_of_all(asked: &Experiment, proofs: &[Proof<'_>]) -> Option<Sizes> {
+    let sizes = proofs.first()?.covered.start.sizes?;
+    let is_one_size = sizes == Sizes::exactly(asked.group.n, asked.group.f);
+    let are_same = proofs.iter().all(|proof| proof.covered.start.sizes == Some(sizes));
+    (are_same && (!is_one_size || asked.task == Task::AllSizes)).then_some(sizes)
 }
 
 /// Returns what each of the proofs covers without a bound.
@@ -501,7 +498,7 @@ fn unbounded_in(proof: &Proof<'_>) -> Vec<Unbounded> {
                 (Unbounded::Crashes, is_free(Limit::Crashes) || has_all_lasting_crashes),
                 (Unbounded::Restarts, is_free(Limit::Crashes) && is_free(Limit::Restarts)),
                 (Unbounded::Timeouts, has_timeouts && is_free(Limit::Timeouts)),
-                (Unbounded::Ballots(experiment.descriptor.ballots), evidence.ballots().is_some()),
+                (Unbounded::Ballots(experiment.descriptor.ballots), evidence.is_of_all_ballots()),
             ]
         }
     };
@@ -540,9 +537,15 @@ fn relies_on(asked: &Experiment, proof: &Proof<'_>, coverage: &Covered, rule: As
         return false;
     }
 
-    // The saturated search has the runs of the worst links, whichever are asked for.
-    let uses_links = coverage.has_message() && !evidence.is_saturated();
+    // The saturated search has the runs of the worst links, whichever are asked for. So has a
+    // theorem for all sizes, except where it needs messages to arrive.
+    let is_theorem = evidence.theorem().is_some();
+    let has_worst_links = evidence.is_saturated()
+        || is_theorem && (!required.class.is_liveness() || proof.is_conditional());
+    let uses_links = coverage.has_message() && !has_worst_links;
     match rule {
+        // The provers for all sizes let every message take any time.
+        Assumption::ImmediateSelfMessages | Assumption::NoPauses if is_theorem => false,
         Assumption::ImmediateSelfMessages => {
             let is_queued = evidence.ballots().is_some_and(|found| found.queues_self_messages);
             !model.queues_self_messages && !is_queued && coverage.has_self_message()

@@ -25,11 +25,15 @@
 //! - A *library* is third-party code behind an adapter. Its states are *opaque*: the engines know
 //!   them only by name.
 
+use quorate_kernel::any::is_no_panic;
 use quorate_trace::Outcome;
 
+use crate::engine::TERMINATION;
 use crate::note::except_for;
-use crate::phrase::{count, each};
-use crate::verdict::{AllSizes, Note, Report, Status};
+use crate::phrase::{abridged, count, each};
+use crate::question::Size;
+use crate::task::Task;
+use crate::verdict::{AllSizes, Assumed, Note, Report, Status};
 
 /// The most characters of the first line.
 const WIDTH: usize = 100;
@@ -70,7 +74,9 @@ impl Report {
 
     /// Returns true unless the first line only counts the requirements, or names sizes instead.
     pub fn headline_names_requirements(&self) -> bool {
-        self.fitted().has_whole_claim && self.statistics.all_sizes.is_none()
+        self.fitted().has_whole_claim
+            && self.sizes_in_own_words().is_none()
+            && !self.claims()[0].is_empty()
     }
 
     /// Returns the most detailed headline that fits.
@@ -116,8 +122,7 @@ impl Report {
     /// Returns the forms of the words that say how far a proof goes. If the proof needs an
     /// assumption that nobody has declared, every form has "only if".
     fn qualifiers(&self) -> Vec<String> {
-        // The claim of a proof for all sizes says how far it goes.
-        if self.statistics.all_sizes.is_some() {
+        if self.sizes_in_own_words().is_some() {
             return vec![String::new()];
         }
 
@@ -128,8 +133,14 @@ impl Report {
 
         let mut parts = Vec::new();
         let ballots = self.asked.descriptor.ballots;
-        if is_proved && extent.covers_all_ballots() {
-            parts.push(format!(" for all {ballots}"));
+        let safe = if is_proved && self.proves_safety_and_condition() { " safe" } else { "" };
+        match (extent.sizes, extent.covers_all_ballots()) {
+            _ if !is_proved => {}
+            (Some(sizes), true) => parts.push(format!("{safe} for {sizes} and all {ballots}")),
+            (Some(sizes), false) => parts.push(format!("{safe} for {sizes}")),
+            (None, true) => parts.push(format!("{safe} for all {ballots}")),
+            (None, false) if safe.is_empty() => {}
+            (None, false) => parts.push(safe.into()),
         }
         if is_bounded && needed.is_empty() {
             parts.push(" within bounds".into());
@@ -162,14 +173,35 @@ impl Report {
         ]
     }
 
+    /// Returns true if termination is proved under a condition, which has a line of its own, and
+    /// some other requirement is proved without it.
+    fn proves_safety_and_condition(&self) -> bool {
+        let is_safety = |name: &&str| *name != TERMINATION && !is_no_panic(name);
+        self.extent.condition_of_termination().is_some()
+            && self.names(Outcome::Proved).iter().any(is_safety)
+    }
+
+    /// Returns the summary of the proof for all sizes that was asked for, unless a counterexample
+    /// or a plain theorem is the answer.
+    pub(super) fn sizes_in_own_words(&self) -> Option<&AllSizes> {
+        let summary =
+            self.statistics.all_sizes.as_ref().filter(|_| self.asked.task == Task::AllSizes)?;
+        let is_special = summary.is_of_quorums || summary.threshold.is_some();
+        (self.shown.is_none() && (is_special || self.outcome == Outcome::Inconclusive))
+            .then_some(summary)
+    }
+
     /// Returns the protocol and the group in parentheses, in a long and a short form. If a clean
     /// check has not done all its work, both say so, because the rest might have found a bug.
     fn subjects(&self) -> Vec<String> {
         let subject = self.subject();
-        let size = if self.statistics.all_sizes.is_none() || self.shown.is_some() {
-            format!(", n = {}, f = {}", subject.group.n, subject.group.f)
-        } else {
+        let is_named = self.asked.question.group != Size::default();
+        let has_no_group =
+            self.asked.task == Task::AllSizes || self.extent.sizes.is_some() && !is_named;
+        let size = if has_no_group && self.shown.is_none() {
             String::new()
+        } else {
+            format!(", n = {}, f = {}", subject.group.n, subject.group.f)
         };
 
         // The line has no room for the folders of a Python file.
@@ -178,7 +210,7 @@ impl Report {
             _ => subject.descriptor.name,
         };
 
-        let is_cut_short = self.cut_short.is_some() && self.is_clean();
+        let is_cut_short = self.cut_short.is_some() && self.is_clean() && !self.is_finished_proof();
         let mut forms = Vec::new();
         for (before_mutant, warning) in
             [(" with the bug ", ", but the check was cut short"), (" ", ", cut short")]
@@ -199,30 +231,49 @@ impl Report {
             }
             return vec![format!(" (not promised here): {name}"), format!(" (unpromised): {name}")];
         }
-        if let Some(all_sizes) = &self.statistics.all_sizes {
-            let mut claims = vec![self.claim_of_sizes(all_sizes)];
-            // Even the shortest form must have the condition. The next line has the whole claim.
-            if self.outcome == Outcome::Proved && !self.extent.needed().is_empty() {
-                claims.push(" in part only if processes take turns".into());
-            }
-            return claims;
+        if let Some(all_sizes) = self.sizes_in_own_words() {
+            return vec![self.claim_of_sizes(all_sizes)];
         }
 
         match self.leading_outcome() {
-            outcome @ (Outcome::Proved | Outcome::NotTested) => {
-                let names = self.names(outcome);
-                let total = count(self.requirements.len() as u64, "requirement");
-                let counted = if names.len() < self.requirements.len() {
-                    format!(": {} of {total}", names.len())
-                } else {
-                    format!(": {total}")
-                };
-                vec![format!(": {}", names.join(", ")), counted]
-            }
+            Outcome::Proved => self.claims_of_proof(),
+            Outcome::NotTested => self.listed(&self.names(Outcome::NotTested)),
             Outcome::Holds => vec![self.claim_of_run()],
             Outcome::NoViolation => vec![self.claim_of_samples()],
             Outcome::Violated | Outcome::Inconclusive => vec![String::new()],
         }
+    }
+
+    /// Returns the forms of the claim of a proof.
+    fn claims_of_proof(&self) -> Vec<String> {
+        let names = self.names(Outcome::Proved);
+        let is_whole = names.len() == self.requirements.len();
+        let condition = match self.extent.condition_of_termination() {
+            Some(Assumed::StrongDetector) => "a leader stays trusted",
+            Some(_) => "one process tries alone",
+            None if is_whole && self.extent.sizes.is_some() => return vec![String::new()],
+            None => return self.listed(&names),
+        };
+
+        // The names would put termination among what is proved without a condition.
+        if !self.proves_safety_and_condition() {
+            vec![format!(": terminates if {condition}"), ": terminates, on a condition".into()]
+        } else if is_whole {
+            vec![String::new()]
+        } else {
+            self.listed(&names).split_off(1)
+        }
+    }
+
+    /// Returns a claim that lists some requirements, and one that only counts them.
+    fn listed(&self, names: &[&str]) -> Vec<String> {
+        let total = count(self.requirements.len() as u64, "requirement");
+        let counted = if names.len() < self.requirements.len() {
+            format!(": {} of {total}", names.len())
+        } else {
+            format!(": {total}")
+        };
+        vec![format!(": {}", names.join(", ")), counted]
     }
 
     /// Returns the claim of a single run. A replay that had to skip events says so, since its
@@ -271,7 +322,7 @@ impl Report {
     fn claim_of_sizes(&self, proof: &AllSizes) -> String {
         let sizes = proof.sizes;
         let except = except_for(&proof.uncovered);
-        let is_proved = self.outcome == Outcome::Proved;
+        let is_proved = self.leading_outcome() == Outcome::Proved;
         let start = if is_proved { "" } else { ": proved" };
 
         // The question has left a threshold open, and asks which formulas for it are safe.
@@ -300,12 +351,13 @@ impl Report {
 
         if proved != sizes {
             format!(": proved only for {proved}")
-        } else if proof.is_of_ballots {
-            let has_turns = !self.extent.needed().is_empty();
-            let turns = if has_turns { ", termination only if processes take turns" } else { "" };
-            format!("{start} for {sizes} and all {}{except}{turns}", self.asked.descriptor.ballots)
         } else if !proof.is_of_quorums {
-            format!("{start} for {sizes}{except}")
+            // Some requirement is beyond the method, or a state is not known to be reachable.
+            let open = self.names(Outcome::Inconclusive);
+            if open.is_empty() {
+                return String::new();
+            }
+            format!(": no proof of {} for {sizes}", abridged(&open, ", ", WIDTH / 3))
         } else if is_proved {
             let names = self.names(Outcome::Proved).join(", ");
             format!(" for {sizes}, of the quorums alone: {names}")

@@ -125,8 +125,9 @@ impl Report {
     }
 
     /// Returns the fields that say how far the verdict goes.
-    fn extent_json(&self) -> [(&'static str, Json); 12] {
+    fn extent_json(&self) -> [(&'static str, Json); 13] {
         let Extent {
+            sizes,
             unbounded,
             bounds,
             restrictions,
@@ -144,9 +145,7 @@ impl Report {
 
         // The rules that a proof is known to need come first.
         let needed = only_if.iter().map(|condition| (Assumed::Rule(condition.assumption), true));
-        let others = assumes.iter().map(|assumed| {
-            (assumed.clone(), assumed.is_condition_of_termination() || assumed.is_usually_false())
-        });
+        let others = assumes.iter().map(|assumed| (assumed.clone(), assumed.is_usually_false()));
         let untestable = assumes.iter().filter(|assumed| assumed.is_usually_false());
         let untestable = untestable.map(
             |assumed| json!({"assumes": assumed.to_string(), "violated": null, "reproduce": null}),
@@ -157,6 +156,7 @@ impl Report {
         let rules = idle_rules.iter().map(|id| format!("rule {id}"));
         let is_proved = self.leading_outcome() == Outcome::Proved;
         [
+            ("sizes", json!(sizes.map(|sizes| sizes.to_string()))),
             ("within_bounds", json!(*is_within_bounds && is_proved)),
             ("probabilistic", json!(is_probabilistic)),
             ("unbounded", unbounded.iter().map(ToString::to_string).collect()),
@@ -248,7 +248,7 @@ fn histogram(histogram: &Histogram, scale: f64) -> Json {
 
 /// Describes the outcome of one requirement. Only a violation has a witness.
 fn judgment(report: &Report, judgment: &Judgment) -> Json {
-    let Judgment { required, status, outcome, witness, remark } = judgment;
+    let Judgment { required, status, outcome, witness, remark, sizes } = judgment;
     let witness = match witness {
         Some(witness) if *outcome == Outcome::Violated => {
             let processes = Json::from_iter(witness.processes.iter().map(|id| format!("p{id}")));
@@ -265,6 +265,7 @@ fn judgment(report: &Report, judgment: &Judgment) -> Json {
         "verdict": outcome.word(),
         "status": status.name(),
         "words": report.words(judgment),
+        "sizes": sizes.map(|sizes| sizes.to_string()),
         "witness": witness,
     })
 }

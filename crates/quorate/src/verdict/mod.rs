@@ -40,6 +40,7 @@ use quorate_kernel::{Claim, Group, Problem as _, Process, Timing};
 use quorate_problems::Consensus;
 use quorate_simulator::RunPlan;
 use quorate_simulator::semantics::SystemModel;
+use quorate_threshold::theorem::Sizes;
 use quorate_trace::{Outcome, Trace};
 
 pub use self::extent::{Bound, Extent};
@@ -107,6 +108,8 @@ pub struct Judgment {
     pub witness: Option<Witness>,
     /// What the outcome rests on, for people: `in all 20 states`.
     pub remark: String,
+    /// The sizes for which the requirement is proved, if its proof is a theorem about them.
+    pub sizes: Option<Sizes>,
 }
 
 impl Report {
@@ -137,6 +140,12 @@ impl Report {
     /// Returns true if the verdict is neither violated, nor inconclusive, nor untested.
     pub fn is_clean(&self) -> bool {
         matches!(self.outcome, Outcome::Proved | Outcome::NoViolation | Outcome::Holds)
+    }
+
+    /// Returns true if the question is answered for all that it asks, whatever the plan had left to
+    /// try beyond it.
+    pub fn is_finished_proof(&self) -> bool {
+        self.outcome == Outcome::Proved && !self.extent.is_within_bounds
     }
 
     /// Returns the events of the verdict's run.
@@ -240,11 +249,10 @@ impl Report {
         }
 
         self.notes = self.premises();
-        // Beside a proof, the run is a mere example that is not drawn.
-        if let Some(run) = &self.run
-            && self.is_about_its_run()
-        {
-            self.notes.extend(run.notes.iter().cloned());
+        if let Some(run) = &self.run {
+            let is_shown = self.is_about_its_run();
+            let notes = run.notes.iter().filter(|note| is_shown || note.describes_example());
+            self.notes.extend(notes.cloned());
         }
 
         // Searches overlap, so adding up their states would overstate the work. Only the main one
@@ -298,12 +306,34 @@ impl Report {
                 *total += runs;
                 continue;
             }
+            self.notes.push(note.clone());
+        }
+    }
 
-            // "It is also proved" makes no sense if nothing else is.
-            let presumes_proof = matches!(note, Note::AlsoProved { .. });
-            if !presumes_proof || self.outcome != Outcome::Inconclusive {
-                self.notes.push(note.clone());
-            }
+    /// Adds the notes on the `proofs` that are theorems for all sizes, once the extent is known.
+    pub(crate) fn note_theorem(&mut self, proofs: &[Proof<'_>]) {
+        if self.shown.is_some() {
+            return;
+        }
+
+        let is_theorem = |proof: &&Proof<'_>| proof.evidence.theorem().is_some();
+        let mut theorems = proofs.iter().filter(is_theorem);
+        if theorems.clone().any(|proof| proof.is_conditional()) {
+            self.notes.push(Note::TurnsOfAllSizes);
+        }
+
+        // The first line names the sizes only if every proof covers them.
+        let sizes = theorems.find_map(|proof| proof.covered.start.sizes);
+        let is_one_size = |sizes: &Sizes| sizes.n.is_some() && sizes.f.is_some();
+        if let Some(sizes) =
+            sizes.filter(|sizes| self.extent.sizes.is_none() && !is_one_size(sizes))
+        {
+            let mut except =
+                Vec::from_iter(self.requirements.iter().map(|judged| judged.required.name));
+            except.retain(|name| {
+                proofs.iter().filter(is_theorem).all(|proof| proof.required.name != *name)
+            });
+            self.notes.push(Note::AlsoProved { sizes, except });
         }
     }
 
@@ -536,7 +566,7 @@ impl Judgment {
         remark: String,
     ) -> Self {
         let outcome = status.outcome(asked.task.is_single_run());
-        Self { required, status, outcome, witness: None, remark }
+        Self { required, status, outcome, witness: None, remark, sizes: None }
     }
 
     pub(crate) fn set_status(&mut self, asked: &Experiment, status: Status) {

@@ -31,10 +31,11 @@ use quorate_kernel::{Faults, Inputs, Links, RequirementClass, Timing};
 use quorate_simulator::semantics::FaultModel;
 use quorate_trace::{EventKind, LossCause, Outcome, Trace, UnsentCause};
 
+use crate::assumed::acceptance;
 use crate::phrase::{abridged, assumed, count, each};
 use crate::question::{Max, Method};
 use crate::task::Task;
-use crate::verdict::{Judgment, Report, Status, clock_faults};
+use crate::verdict::{Judgment, Note, Report, Status, clock_faults};
 
 /// The most requirements that hold for which the answer also gives their definitions.
 const DEFINED_MAX: usize = 3;
@@ -73,6 +74,10 @@ pub enum Topic {
     /// The command that shows the counterexample of this item of
     /// [`Extent::only_if`](super::Extent).
     Counterexample(usize),
+    /// The declaration or the option that accepts those assumptions.
+    Acceptance,
+    /// The condition under which termination is proved.
+    Termination,
     /// That a database is serializable, which nobody has declared.
     Isolation,
     /// The assumptions that the proofs may or may not need.
@@ -258,7 +263,8 @@ impl Report {
         }
 
         // In a verdict on all sizes, the number of rounds depends on f.
-        let is_about_all_sizes = self.statistics.all_sizes.is_some() && self.shown.is_none();
+        let is_about_all_sizes = (self.asked.task == Task::AllSizes || self.extent.sizes.is_some())
+            && self.shown.is_none();
         match &self.run {
             Some(run) if !is_about_all_sizes => {
                 let last = run.trace.as_ref().map_or(run.cost.rounds, |trace| trace.header.rounds);
@@ -281,8 +287,8 @@ impl Report {
         }
 
         // A user who has listed several values of a parameter takes all of them to be checked.
-        let are_tried =
-            asked.has_variations && !asked.is_bounded() && asked.task != Task::AllBallots;
+        let is_unproved = |note: &Note| matches!(note, Note::SettingUnproved(_));
+        let are_tried = asked.has_open_settings && !self.notes.iter().any(is_unproved);
         if !are_tried && asked.capabilities.origin == Origin::User {
             for (key, _) in asked.descriptor.ranges {
                 if let Some(value) = asked.scope.start.settings.get(*key)
@@ -340,6 +346,10 @@ impl Report {
         let extent = &self.extent;
         let mut lines = Vec::new();
 
+        if let Some(condition) = extent.condition_of_termination() {
+            lines.push(Line::new(Topic::Termination, "terminates", format!("if {condition}")));
+        }
+
         let unbounded = Line::list(Topic::Unbounded, "for any", &extent.unbounded, ", ");
         lines.extend(unbounded.map(|line| line.essential_if(false)));
         lines.extend(Line::list(Topic::Bounds, "only up to", &extent.bounds, ", "));
@@ -353,8 +363,14 @@ impl Report {
             lines.push(Line::new(Topic::Counterexample(index), "", condition.question.command()));
         }
 
+        if !extent.only_if.is_empty() {
+            let rules = Vec::from_iter(extent.only_if.iter().map(|condition| condition.assumption));
+            lines.push(Line::new(Topic::Acceptance, "to accept", acceptance(&self.asked, &rules)));
+        }
+
+        let listed = extent.assumes.iter().filter(|assumed| !assumed.is_condition_of_termination());
         let (doubtful, others): (Vec<_>, Vec<_>) =
-            extent.assumes.iter().partition(|assumed| assumed.is_usually_false());
+            listed.partition(|assumed| assumed.is_usually_false());
         for assumed in doubtful {
             let text = format!(
                 "{assumed}. PostgreSQL and MySQL do not give that by default. If your database \
@@ -409,7 +425,7 @@ impl Report {
         let mut lines = Vec::new();
 
         // Any other claim that is too long is a list of requirements, which have their own line.
-        let has_own_wording = self.statistics.all_sizes.is_some() || self.shown.is_some();
+        let has_own_wording = self.sizes_in_own_words().is_some() || self.shown.is_some();
         if has_own_wording && !self.fitted().has_whole_claim {
             let text = format!("{}{}", self.leading_outcome().word(), self.claims()[0]);
             lines.push(Line::new(Topic::Claim, "in full", text));
@@ -417,7 +433,13 @@ impl Report {
 
         let Some(Judgment { required, witness, .. }) = self.violation() else {
             if let Some(stop) = self.cut_short {
-                lines.push(Line::new(Topic::CutShort, "cut short", stop.to_string()));
+                lines.push(if self.is_finished_proof() {
+                    let text =
+                        format!("the tests of other settings, sizes and assumptions: {stop}");
+                    Line::new(Topic::CutShort, "not done", text)
+                } else {
+                    Line::new(Topic::CutShort, "cut short", stop.to_string())
+                });
             }
             return lines;
         };

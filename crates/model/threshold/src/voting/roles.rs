@@ -38,9 +38,6 @@ type MachineFn = dyn Fn(&Setup, Mutation, Catch) -> Result<Box<dyn Machine>, Str
 pub struct AnonymousCode {
     /// Returns the machine for a setup and a mutant, or says why there is none.
     pub machine: Arc<MachineFn>,
-    /// True if the protocol was written for this proof, so that a plain check tries it first.
-    /// Otherwise only the proof itself shows whether the handlers are anonymous.
-    pub is_declared: bool,
 }
 
 impl Debug for AnonymousCode {
@@ -65,7 +62,7 @@ impl AnonymousCode {
             let roles = P::roles(&config, mutation);
             Ok(Box::new(RustMachine::new(roles, P::domain(&config), catch)?))
         };
-        Self { machine: Arc::new(machine), is_declared: true }
+        Self { machine: Arc::new(machine) }
     }
 }
 

@@ -1,0 +1,39 @@
+//! The last stage, which saves the certificate of the proof that the verdict rests on.
+
+use quorate_kernel::any::is_no_panic;
+
+use super::scheduler::Scheduler;
+use crate::ballot_certificate;
+use crate::error::{Error, Result};
+use crate::evidence::Evidence;
+use crate::experiment::Experiment;
+use crate::judge::{judge, proofs};
+use crate::note::Note;
+
+/// Writes the certificate, if the question names a file. A proof that real runs have contradicted,
+/// or shown to be vacuous, gets none.
+pub(super) fn write(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    let Some(path) = &asked.question.files.certificate else { return Ok(()) };
+    let evidence = &scheduler.ledger.evidence;
+    let verdict = judge(asked, evidence)?;
+
+    // A search by ballots follows a theorem only to prove more requirements.
+    let standing =
+        if verdict.violation().is_none() { proofs(&verdict, evidence) } else { Vec::new() };
+    let mut standing = standing.iter().filter(|proof| !is_no_panic(proof.required.name));
+    let by_ballots =
+        standing.clone().find_map(|proof| ballot_certificate::to_bytes(proof.evidence));
+    let bytes = by_ballots.or_else(|| {
+        standing.find_map(|proof| proof.evidence.certificate.as_deref().map(Vec::from))
+    });
+
+    let note = match bytes {
+        Some(bytes) => {
+            quorate_files::write(path, &bytes).map_err(Error::writing(path))?;
+            Note::Wrote(path.clone())
+        }
+        None => Note::NoCertificate(path.clone()),
+    };
+    scheduler.accept(Evidence::of_note(asked, note));
+    Ok(())
+}

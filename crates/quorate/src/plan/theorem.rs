@@ -1,0 +1,280 @@
+//! The stage that tries a theorem for all sizes (decision 0091).
+//!
+//! Such a theorem is the cheapest proof there is for any but the smallest groups, so it comes first
+//! whenever its scope covers the question. The later stages search only for what it leaves open.
+//!
+//! The prover sees an abstraction of the handlers, and makes no run. So the theorem enters the
+//! ledger together with *real runs* of one group. They try to contradict it, show that it is not
+//! vacuous, and give the coverage.
+
+use quorate_catalogue::coverage::Covered;
+use quorate_kernel::any::is_no_panic;
+
+use super::breadth_first::briefly;
+use super::guided;
+use super::scheduler::Scheduler;
+use super::unbounded::PROBE;
+use crate::engine::{Engine, RoundsRunner, TERMINATION};
+use crate::error::{Error, Result};
+use crate::evidence::{Evidence, Finding, Source, Stop};
+use crate::experiment::{Experiment, Required};
+use crate::note::Note;
+use crate::question::{SEARCHED_MAX, Size};
+use crate::scope::Limits;
+use crate::task::Task;
+use crate::work::Work;
+
+/// The work of a theorem that nobody has asked for, unless there is a larger budget.
+const USUAL_WORK: Work = Work::seconds(4.0);
+/// The same if a search has answered the question already.
+const FURTHER_WORK: Work = Work::seconds(0.3);
+/// The work of the search that takes the place of random runs in synchronous rounds.
+const ROUNDS_WORK: Work = Work::seconds(0.2);
+/// The work of the random runs.
+const SAMPLE_WORK: Work = Work::seconds(0.1);
+/// The work of the run without faults. Only a run that stalls, or a large group, needs much of it.
+pub(super) const CALM_WORK: Work = Work::seconds(2.0);
+
+/// Tries a theorem that covers a question about one group. If there is none, the ledger stays as it
+/// is.
+pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    if !may_have_theorem(asked)? {
+        return Ok(());
+    }
+
+    // Most protocols that are checked have a bug, and a few runs show it sooner than a proof fails.
+    // The later stages find it again, with a shorter run. But random runs keep to no bounds.
+    let first = first_runs(scheduler, asked)?;
+    let is_answered = first.statistics.search.is_some();
+    if first.is_violated() && (is_answered || !asked.is_bounded()) {
+        return Ok(());
+    }
+
+    let usual = asked.resources.time.map_or(USUAL_WORK, Work::of_proofs_within).max(USUAL_WORK);
+    let work = if is_answered { FURTHER_WORK } else { usual };
+    let mut theorem = match scheduler.attempt("theorem", asked, Engine::Theorem, Some(work)) {
+        Ok(theorem) => theorem,
+        // The user has not asked for this proof, so its refusal is no error of theirs.
+        Err(Error::Question { .. }) => Evidence::new(asked),
+        Err(error) => return Err(error),
+    };
+
+    // The later stages take over what is not proved, so the prover's reasons are of no interest.
+    theorem
+        .findings
+        .retain(|(required, finding)| finding.holds() && !Required::is_on_quorums(required.name));
+    theorem.stopped = theorem.stopped.filter(|stop| *stop != Stop::States);
+    if theorem.findings.iter().any(|(required, _)| !is_no_panic(required.name)) {
+        theorem.notes.retain(|note| !matches!(note, Note::NoProofOfSizes { .. }));
+        return accept_with_runs(scheduler, asked, theorem, first);
+    }
+
+    if is_answered {
+        scheduler.accept(first);
+    }
+    theorem.notes.retain(|note| matches!(note, Note::OtherSizeMayBreak(..)));
+    let Evidence { notes, stopped, .. } = theorem;
+    scheduler.accept(Evidence { notes, stopped, ..Evidence::new(asked) });
+    Ok(())
+}
+
+/// Returns false if no prover could say anything about a question, or it asks for a search.
+fn may_have_theorem(asked: &Experiment) -> Result<bool> {
+    let has_prover = cfg!(feature = "all-sizes")
+        && (asked.code.symbolic.is_some() || asked.code.anonymous.is_some());
+    let is_wanted =
+        matches!(asked.task, Task::Check | Task::AllBallots) && !asked.question.search.no_theorem;
+    if !has_prover || !is_wanted {
+        return Ok(false);
+    }
+
+    // The provers know only the requirements of the standard problems.
+    let required = asked.requirements()?.required;
+    Ok(required.iter().any(|required| !required.is_own && !is_no_panic(required.name)))
+}
+
+/// Returns the evidence of the cheapest real runs: a probe on a network, and in rounds a search if
+/// the group is small enough.
+pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Evidence> {
+    if asked.group.n > SEARCHED_MAX {
+        return Ok(Evidence::new(asked));
+    }
+    if asked.network.is_none() {
+        RoundsRunner::new(asked)?.check_searchable()?;
+        return scheduler.attempt("search", asked, Engine::Rounds, Some(ROUNDS_WORK));
+    }
+    scheduler.attempt("probe", &without_limits(asked)?, Engine::Probe, Some(PROBE))
+}
+
+fn without_limits(asked: &Experiment) -> Result<Experiment> {
+    asked.with_limits(&Limits::default())
+}
+
+/// Gives a theorem to the ledger, as far as real runs leave it standing. `asked` is a question about
+/// one group that it covers, and `first` has the [`first_runs`] of that group.
+pub(super) fn accept_with_runs(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    mut theorem: Evidence,
+    first: Evidence,
+) -> Result<()> {
+    theorem.experiment = asked.clone();
+    let mut runs = vec![first];
+    if !runs[0].is_violated() && runs[0].findings.is_empty() {
+        runs.extend(further_runs(scheduler, asked)?);
+    }
+
+    let is_violated = runs.iter().any(Evidence::is_violated);
+    if !is_violated && !is_exercised(scheduler, &theorem, &runs)? {
+        withdraw(&mut theorem, |_| true, &Finding::Vacuous);
+    }
+    // The theorem covers every vector of inputs, but the verdict is only about a given one.
+    if asked.inputs.is_some() {
+        let is_vacuous = |name: &str| {
+            runs.iter().any(|found| matches!(found.finding(name), Some(Finding::Vacuous)))
+        };
+        withdraw(&mut theorem, is_vacuous, &Finding::Vacuous);
+    }
+
+    let is_conditional = theorem.is_of_all_ballots();
+    if is_conditional && !is_violated && theorem.finding(TERMINATION).is_some_and(Finding::holds) {
+        test_termination(scheduler, asked, &mut theorem)?;
+    }
+
+    theorem.covered = Some(Covered::from_iter(runs.iter().filter_map(|run| run.covered.as_ref())));
+    for run in runs {
+        theorem.statistics.fired_rules |= run.statistics.fired_rules;
+        accept_runs(scheduler, asked, &mut theorem, run);
+    }
+    scheduler.accept(theorem);
+    Ok(())
+}
+
+/// Makes random runs, and on a network the run without faults.
+fn further_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Vec<Evidence>> {
+    if asked.group.n > SEARCHED_MAX {
+        return Ok(Vec::new());
+    }
+    if asked.network.is_none() {
+        return Ok(vec![scheduler.attempt(
+            "real runs",
+            asked,
+            Engine::Sample,
+            Some(SAMPLE_WORK),
+        )?]);
+    }
+
+    let unlimited = without_limits(asked)?;
+    let mut runs =
+        vec![scheduler.attempt("real runs", &unlimited, Engine::Calm, Some(CALM_WORK))?];
+    if !runs[0].is_violated() {
+        runs.push(scheduler.attempt("real runs", &unlimited, Engine::Sample, Some(SAMPLE_WORK))?);
+    }
+    Ok(runs)
+}
+
+/// Gives real runs to the ledger. If one violates a requirement, the theorem says no more of that.
+fn accept_runs(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    theorem: &mut Evidence,
+    runs: Evidence,
+) {
+    let Some((_, found)) = runs.counterexamples().next() else {
+        // The run without faults has no statistics, and is too little to call anything tested.
+        let has_result = runs.statistics.runs > 0 || runs.statistics.search.is_some();
+        if has_result || runs.stopped.is_some() {
+            scheduler.accept(runs);
+        }
+        return;
+    };
+
+    theorem.findings.retain(|(required, _)| {
+        runs.finding(required.name).is_none_or(|found| !matches!(found, Finding::Violated(_)))
+    });
+    // The later stages make the other runs again, and shorten them.
+    if matches!(found.source, Source::Calm) && !asked.is_bounded() {
+        scheduler.accept(runs);
+    }
+}
+
+/// Replaces the proofs of some requirements by another finding.
+fn withdraw(theorem: &mut Evidence, is_meant: impl Fn(&str) -> bool, replacement: &Finding) {
+    for (required, finding) in &mut theorem.findings {
+        if finding.holds() && is_meant(required.name) && !is_no_panic(required.name) {
+            finding.clone_from(replacement);
+        }
+    }
+}
+
+/// Returns true if some real run could have violated what a theorem proves. A protocol in which
+/// nobody ever decides has every safety requirement of consensus.
+fn is_exercised(scheduler: &mut Scheduler, theorem: &Evidence, runs: &[Evidence]) -> Result<bool> {
+    let exercises = |runs: &Evidence| {
+        runs.findings.iter().any(|(required, finding)| {
+            let is_proved = theorem.finding(required.name).is_some_and(Finding::holds);
+            is_proved && !is_no_panic(required.name) && finding.is_exercised()
+        })
+    };
+    if runs.iter().any(exercises) {
+        return Ok(true);
+    }
+
+    // The runs of a large group are cut off early, so the protocol's usual group stands in for it.
+    let asked = &theorem.experiment;
+    let mut question = asked.question.clone();
+    question.group = Size::default();
+    let is_covered = |usual: &Experiment| {
+        let sizes = theorem.theorem().map(|summary| summary.sizes);
+        usual.group != asked.group
+            && (asked.group.n > SEARCHED_MAX
+                || sizes.is_some_and(|sizes| sizes.contains(usual.group.n, usual.group.f)))
+    };
+    let Some(usual) = asked.try_with(question).filter(is_covered) else { return Ok(false) };
+    Ok(further_runs(scheduler, &usual)?.iter().any(exercises))
+}
+
+/// Tests a theorem that the protocol terminates if one process tries alone. With its real timers
+/// that may never happen, and then the theorem is true and of no use.
+fn test_termination(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    theorem: &mut Evidence,
+) -> Result<()> {
+    let mut question = asked.question.clone();
+    question.subject.require = vec![TERMINATION.into()];
+    let terminates = asked.with(question)?;
+
+    // The real runs so far have not judged a requirement that nobody has promised.
+    let required = asked.requirements()?.required;
+    if required.iter().all(|required| required.name != TERMINATION) {
+        let runs = further_runs(scheduler, &terminates)?;
+        if let Some((_, found)) = runs.iter().find_map(|runs| runs.counterexamples().next()) {
+            theorem.findings.retain(|(required, _)| required.name != TERMINATION);
+            theorem.notes.push(Note::Stalls(found.source.to_string()));
+        }
+        return Ok(());
+    }
+
+    // Other code than the usual may let proposers duel for ever. And within bounds, a search may
+    // decide termination without any condition.
+    let is_usual_value = |(key, value): (&String, &String)| {
+        let mut parameters = asked.descriptor.parameters.iter();
+        parameters.any(|parameter| parameter.key == key && parameter.values[0] == value)
+    };
+    let is_changed =
+        asked.mutant.is_some() || !asked.question.subject.set.iter().all(is_usual_value);
+    let ledger = if asked.is_bounded() && asked.task != Task::AllBallots {
+        scheduler.ask("termination", &terminates, briefly)?
+    } else if is_changed && !asked.is_bounded() {
+        scheduler.ask("termination", &terminates, guided::sample)?
+    } else {
+        return Ok(());
+    };
+
+    if ledger.violation().is_some() || ledger.is_proved() {
+        theorem.findings.retain(|(required, _)| required.name != TERMINATION);
+        scheduler.adopt(ledger.evidence);
+    }
+    Ok(())
+}
