@@ -370,6 +370,7 @@ class Declaration:
     def _read_model(self) -> None:
         """Reads the kind of faults, the timing, the links and the resilience bound."""
         self.faults = self._declared("faults", _FAULTS)
+        self.declares_faults = "faults" in {*written(self.cls), *self._overrides}
         if self.in_rounds:
             self.timing = "synchronous"
             self.links = "reliable"

@@ -39,6 +39,10 @@ _USE_A_SET = (
     "highest reported vote beside them"
 )
 
+_COUNT_OWN_REPLY = (
+    "use self.broadcast, which also reaches this process, and count its reply like any other"
+)
+
 _IS_ROUNDED = "computes with a rounded number; multiply first, and divide last, as in 2 * n // 3"
 
 #: A bound on the size of each quotient that is a term of some `Number`, by its text.
@@ -330,6 +334,8 @@ class Number:
         return text if scale == 1 else f"({text})/{scale}.0"
 
     def __hash__(self) -> NoReturn:
+        if self.is_only(ME):
+            dialogue().refuse(f"uses self.me as a key, or in a set; {_COUNT_OWN_REPLY}")
         dialogue().refuse(f"uses a process as a key, or in a set literal; {_USE_A_SET}")
 
     def _refuse(self, *_: object) -> NoReturn:
@@ -385,10 +391,7 @@ class Voters(metaclass=_SetType):
         if type(member) is Number and member.is_only(SENDER):
             return
         if type(member) is Number and member.is_only(ME):
-            dialogue().refuse(
-                "counts self.me in a set; use self.broadcast, which also reaches this process, and "
-                "count its reply like any other"
-            )
+            dialogue().refuse(f"counts self.me in a set; {_COUNT_OWN_REPLY}")
         dialogue().refuse(f"has something other than the sender in a set; {_USE_A_SET}")
 
     def add(self, member: Any) -> None:

@@ -95,8 +95,8 @@ class Verdict:
         """Whether every run within the bounds was searched, and none violates a requirement.
 
         It is false for "proved only if", because nobody has declared what it needs. See `only_if`.
-        It stays true for "termination only if processes take turns", because no consensus protocol
-        terminates without such a condition.
+        It stays true for "terminates if ...", because no consensus protocol terminates without such
+        a condition.
         """
         return self.outcome == "proved" and not self.only_if
 
@@ -168,6 +168,18 @@ class Verdict:
     def requirements(self) -> dict[str, str]:
         """The outcome of each requirement, by name. A proved one has the outcome "holds"."""
         return {line["name"]: line["verdict"] for line in self.json["requirements"]}
+
+    @property
+    def statuses(self) -> dict[str, str]:
+        """The status of each requirement, by name: "proved", "tested", "not-exercised", "open",
+        "violated", or "outside-assumption" for a violation that breaks no promise."""
+        return {line["name"]: line["status"] for line in self.json["requirements"]}
+
+    @property
+    def sizes(self) -> str | None:
+        """The sizes that every proof covers, such as "all n > 2f". It is None for one group."""
+        sizes: str | None = self.json.get("sizes")
+        return sizes
 
     @property
     def violated(self) -> list[str]:

@@ -39,6 +39,10 @@ pub(crate) struct Declaration {
     assumes: Vec<usize>,
     /// What the class declares about its services, as clauses for the verdict.
     pub(crate) guarantees: Vec<String>,
+    /// The words of its code.
+    pub(crate) words: Vec<String>,
+    /// Whether the class says which faults it is for.
+    pub(crate) declares_faults: bool,
     /// Whether the source of some of its code is missing.
     pub(crate) lacks_source: bool,
     /// Whether its code has a handler for a call that fails.

@@ -199,8 +199,7 @@ impl Display for Assumed {
             }
             Self::FairLoss => out.write_str("a message that is sent again and again arrives"),
             Self::Turns => out.write_str(
-                "in the end the network is timely, and one process tries alone with long enough \
-                 timeouts",
+                "in the end one process tries alone, and its timeouts outlast all messages",
             ),
             Self::StrongDetector => out.write_str(
                 "in the end some correct process is no longer suspected, and a message waits until \

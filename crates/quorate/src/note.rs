@@ -154,6 +154,11 @@ pub enum Note {
     NoProposer,
     #[display("Links between correct processes are cut for ever, so no progress is promised.")]
     LastingPartition,
+    #[display(
+        "Every random choice has the same result in this run, but progress is promised only if they \
+        are random."
+    )]
+    FixedChoices,
     #[display("With a traitor, a crash counts as a traitor that falls silent: {_0}.")]
     SilentTraitors(String),
     #[display("This result covers only runs in which no process fails.")]
@@ -333,6 +338,8 @@ pub enum Note {
         each(_1, "; ", String::clone)
     )]
     NeverMatched(&'static str, BTreeSet<String>),
+    #[display("The condition names {word}, but the code has no such word{hint}")]
+    UnknownWord { word: String, hint: String },
     #[display(
         "In one run {_0} was {_1}, and it is unclear whether your condition is meant to match that \
         value. To match it, write {_0} = {_1}."
@@ -704,6 +711,8 @@ impl Note {
                 | Self::NoInput(_)
                 | Self::NoProposer
                 | Self::LastingPartition
+                | Self::FixedChoices
+                | Self::UnknownWord { .. }
                 | Self::SilentTraitors(_)
                 | Self::NothingFails
                 | Self::WorstNotSearched

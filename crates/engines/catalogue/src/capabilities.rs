@@ -28,6 +28,9 @@ pub struct Capabilities {
     /// Whether an interpreter could not read all of the source, in which it looks for mistakes that
     /// make a proof worthless. Nothing is then proved (decision 0088).
     pub lacks_source: bool,
+    /// Whether its author has said which faults it is for. If not, the default is only what a check
+    /// tries first, and other faults are no excuse for a violation.
+    pub declares_faults: bool,
     /// Whether its code has no handler that names the error of a failed call. Such a call then ends
     /// its task, so only safety can be expected to survive it.
     pub gives_up_after_failed_calls: bool,
@@ -99,6 +102,7 @@ impl Capabilities {
         has_smaller_cases: true,
         links_include_order: false,
         lacks_source: false,
+        declares_faults: true,
         gives_up_after_failed_calls: false,
     };
 

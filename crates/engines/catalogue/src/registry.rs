@@ -68,6 +68,9 @@ pub struct CatalogueEntry {
     /// What the protocol relies on in the services that it calls, and in its interpreter. Each is a
     /// clause, which a clean verdict lists among its assumptions.
     pub guarantees: Arc<[String]>,
+    /// The words that its code has, if its fields have no declared types. A condition that names
+    /// another word is misspelt.
+    pub words: Option<Arc<[String]>>,
     /// The SQL databases that its runs use, if they may use any.
     pub databases: Option<Databases>,
     /// For a protocol whose own code bounds its runs: which of those bounds the runs have met.
@@ -191,6 +194,7 @@ impl CatalogueEntry {
             properties: Vec::new(),
             code_points: Arc::default(),
             guarantees: Arc::default(),
+            words: None,
             databases: None,
             own_bounds: None,
             capabilities: Capabilities::USER,

@@ -290,7 +290,9 @@ fn pictures_and_tables(verdict: &Verdict, colour: bool, is_verbose: bool) -> Vec
         let kept = if is_of_library(verdict) { 1 } else { usize::MAX };
         paragraphs.extend(sweep::paragraphs(swept, &options, is_verbose).into_iter().take(kept));
     }
-    if let Some(proof) = &statistics.all_sizes {
+    if let Some(proof) = &statistics.all_sizes
+        && (is_verbose || verdict.asked.question.is_about_all_sizes())
+    {
         paragraphs.push(details::proof(&proof.lemmas, is_verbose));
     }
     if let Some(probabilities) = &statistics.probabilities {

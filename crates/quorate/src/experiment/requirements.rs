@@ -337,6 +337,9 @@ impl Experiment {
         if !self.capabilities.trusts_declarations() && !class.is_progress() {
             terms.timing = terms.timing.min(Timing::Partial);
         }
+        if !self.capabilities.declares_faults {
+            terms.faults = terms.faults.min(self.descriptor.faults);
+        }
         let promised = is_no_panic(name)
             || is_promised(name, &self.descriptor.claims, terms, &self.settings());
 

@@ -113,7 +113,9 @@ impl<'e> Grounds<'_, 'e> {
         let settling =
             statements.iter().filter(|(evidence, finding)| settles(self.asked, evidence, finding));
         if let Some(statement) = settling.min_by_key(|(evidence, _)| evidence.theorem().is_none()) {
-            return as_proof(statement);
+            // Beside a counterexample, the verdict has no room for the condition of a proof.
+            return as_proof(statement)
+                .filter(|proof| self.violations.is_empty() || !proof.is_conditional());
         }
 
         // A protocol with a known bug may well have another just beyond the bounds.

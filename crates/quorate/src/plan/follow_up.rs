@@ -46,6 +46,7 @@ use crate::experiment::{ALL_SERVED, Experiment};
 use crate::judge::{Verdict, judge, violations};
 use crate::note::Note;
 use crate::question::{Files, Question};
+use crate::scope::Limits;
 use crate::task::Task;
 use crate::work::Work;
 
@@ -210,7 +211,8 @@ fn a_few_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     if asked.network.is_some() && asked.is_bounded() || asked.open_threshold().is_some() {
         return Ok(());
     }
-    scheduler.run("sample", asked, Engine::Sample, Some(FEW_RUNS_WORK))
+    let unlimited = asked.with_limits(&Limits::default())?;
+    scheduler.run("sample", &unlimited, Engine::Sample, Some(FEW_RUNS_WORK))
 }
 
 /// Returns true if a verdict proves each requirement that the `first` one does, for as many sizes.

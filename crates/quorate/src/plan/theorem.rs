@@ -8,6 +8,7 @@
 //! vacuous, and give the coverage.
 
 use quorate_catalogue::coverage::Covered;
+use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
 
 use super::breadth_first::briefly;
@@ -19,7 +20,7 @@ use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Finding, Source, Stop};
 use crate::experiment::{Experiment, Required};
 use crate::note::Note;
-use crate::question::{SEARCHED_MAX, Size};
+use crate::question::{Question, SEARCHED_MAX, Size};
 use crate::scope::Limits;
 use crate::task::Task;
 use crate::work::Work;
@@ -125,15 +126,19 @@ pub(super) fn accept_with_runs(
     }
 
     let is_violated = runs.iter().any(Evidence::is_violated);
-    if !is_violated && !is_exercised(scheduler, &theorem, &runs)? {
-        withdraw(&mut theorem, |_| true, &Finding::Vacuous);
+    let mut stand_ins = Vec::new();
+    if !is_violated && !exercise(&runs, &theorem) {
+        stand_ins = runs_of_usual_group(scheduler, &theorem)?;
+        if !exercise(&stand_ins, &theorem) {
+            withdraw(&mut theorem, |_| true);
+        }
     }
     // The theorem covers every vector of inputs, but the verdict is only about a given one.
     if asked.inputs.is_some() {
         let is_vacuous = |name: &str| {
             runs.iter().any(|found| matches!(found.finding(name), Some(Finding::Vacuous)))
         };
-        withdraw(&mut theorem, is_vacuous, &Finding::Vacuous);
+        withdraw(&mut theorem, is_vacuous);
     }
 
     let is_conditional = theorem.is_of_all_ballots();
@@ -141,9 +146,11 @@ pub(super) fn accept_with_runs(
         test_termination(scheduler, asked, &mut theorem)?;
     }
 
-    theorem.covered = Some(Covered::from_iter(runs.iter().filter_map(|run| run.covered.as_ref())));
+    let all_runs = || runs.iter().chain(&stand_ins);
+    theorem.covered = Some(Covered::from_iter(all_runs().filter_map(|run| run.covered.as_ref())));
+    theorem.statistics.fired_rules =
+        all_runs().fold(0, |rules, run| rules | run.statistics.fired_rules);
     for run in runs {
-        theorem.statistics.fired_rules |= run.statistics.fired_rules;
         accept_runs(scheduler, asked, &mut theorem, run);
     }
     scheduler.accept(theorem);
@@ -178,12 +185,15 @@ fn accept_runs(
     scheduler: &mut Scheduler,
     asked: &Experiment,
     theorem: &mut Evidence,
-    runs: Evidence,
+    mut runs: Evidence,
 ) {
-    let Some((_, found)) = runs.counterexamples().next() else {
+    let source = runs.counterexamples().next().map(|(_, found)| found.source.clone());
+    let Some(source) = source else {
         // The run without faults has no statistics, and is too little to call anything tested.
         let has_result = runs.statistics.runs > 0 || runs.statistics.search.is_some();
         if has_result || runs.stopped.is_some() {
+            // What these few runs have left unjudged, the theorem or a later stage judges.
+            runs.notes.retain(|note| !matches!(note, Note::Unsettled(_) | Note::DecidedByRound(_)));
             scheduler.accept(runs);
         }
         return;
@@ -193,45 +203,43 @@ fn accept_runs(
         runs.finding(required.name).is_none_or(|found| !matches!(found, Finding::Violated(_)))
     });
     // The later stages make the other runs again, and shorten them.
-    if matches!(found.source, Source::Calm) && !asked.is_bounded() {
+    if matches!(source, Source::Calm) && !asked.is_bounded() {
         scheduler.accept(runs);
     }
 }
 
-/// Replaces the proofs of some requirements by another finding.
-fn withdraw(theorem: &mut Evidence, is_meant: impl Fn(&str) -> bool, replacement: &Finding) {
+/// Replaces the proofs of some requirements by the finding that they are vacuous.
+fn withdraw(theorem: &mut Evidence, is_vacuous: impl Fn(&str) -> bool) {
     for (required, finding) in &mut theorem.findings {
-        if finding.holds() && is_meant(required.name) && !is_no_panic(required.name) {
-            finding.clone_from(replacement);
+        if finding.holds() && is_vacuous(required.name) && !is_no_panic(required.name) {
+            *finding = Finding::Vacuous;
         }
     }
 }
 
 /// Returns true if some real run could have violated what a theorem proves. A protocol in which
 /// nobody ever decides has every safety requirement of consensus.
-fn is_exercised(scheduler: &mut Scheduler, theorem: &Evidence, runs: &[Evidence]) -> Result<bool> {
-    let exercises = |runs: &Evidence| {
-        runs.findings.iter().any(|(required, finding)| {
-            let is_proved = theorem.finding(required.name).is_some_and(Finding::holds);
-            is_proved && !is_no_panic(required.name) && finding.is_exercised()
-        })
-    };
-    if runs.iter().any(exercises) {
-        return Ok(true);
-    }
+fn exercise(runs: &[Evidence], theorem: &Evidence) -> bool {
+    runs.iter().flat_map(|runs| &runs.findings).any(|(required, finding)| {
+        let is_proved = theorem.finding(required.name).is_some_and(Finding::holds);
+        is_proved && !is_no_panic(required.name) && finding.is_exercised()
+    })
+}
 
-    // The runs of a large group are cut off early, so the protocol's usual group stands in for it.
+/// Returns real runs of the protocol's usual group, if the theorem covers it. They stand in for the
+/// runs of a large group, which are cut off before they exercise anything.
+fn runs_of_usual_group(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Vec<Evidence>> {
     let asked = &theorem.experiment;
-    let mut question = asked.question.clone();
-    question.group = Size::default();
-    let is_covered = |usual: &Experiment| {
-        let sizes = theorem.theorem().map(|summary| summary.sizes);
-        usual.group != asked.group
-            && (asked.group.n > SEARCHED_MAX
-                || sizes.is_some_and(|sizes| sizes.contains(usual.group.n, usual.group.f)))
-    };
-    let Some(usual) = asked.try_with(question).filter(is_covered) else { return Ok(false) };
-    Ok(further_runs(scheduler, &usual)?.iter().any(exercises))
+    let question = Question { group: Size::default(), ..asked.question.clone() };
+    let Some(usual) = asked.try_with(question) else { return Ok(Vec::new()) };
+
+    // A theorem for one large group covers no other, and has no better witness either.
+    let Group { n, f } = usual.group;
+    let is_covered = theorem.theorem().is_some_and(|summary| summary.sizes.contains(n, f));
+    if usual.group == asked.group || !is_covered && asked.group.n <= SEARCHED_MAX {
+        return Ok(Vec::new());
+    }
+    further_runs(scheduler, &usual)
 }
 
 /// Tests a theorem that the protocol terminates if one process tries alone. With its real timers

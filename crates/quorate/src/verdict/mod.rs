@@ -41,7 +41,7 @@ use quorate_problems::Consensus;
 use quorate_simulator::RunPlan;
 use quorate_simulator::semantics::SystemModel;
 use quorate_threshold::theorem::Sizes;
-use quorate_trace::{Outcome, Trace};
+use quorate_trace::{EventKind, Outcome, Trace};
 
 pub use self::extent::{Bound, Extent};
 pub(crate) use self::extent::{Proof, bounds_of_search};
@@ -60,6 +60,7 @@ pub use crate::statistics::{
     AllSizes, JobOutcome, JobRecord, SearchStatistics, SizeStatus, Statistics, SweepStatistics,
 };
 pub use crate::status::Status;
+use crate::task::Task;
 pub use crate::work::Work;
 
 /// The contents of a [`Verdict`](crate::Verdict).
@@ -391,6 +392,10 @@ impl Report {
     fn add_notes_on_conditions(&mut self) {
         let violated = self.violated();
         for condition in &self.asked.conditions {
+            if !violated.contains(&condition.name) {
+                let unknown = condition.unknown_word(&self.asked);
+                self.notes.extend(unknown.map(|(word, hint)| Note::UnknownWord { word, hint }));
+            }
             let unmatched = condition.unmatched();
             self.notes.extend(unmatched.map(|(field, values)| Note::NeverMatched(field, values)));
 
@@ -454,15 +459,32 @@ impl Report {
         false
     }
 
+    /// Returns true for a run whose script gives every random choice the same result, and that still
+    /// makes such choices in its second half. Liveness usually rests on their being random.
+    fn has_endless_fixed_choices(&self) -> bool {
+        let Some(run) = self.run.as_ref().filter(|_| self.asked.task == Task::Run) else {
+            return false;
+        };
+        let (Some(plan), Some(trace)) = (&run.plan, &run.trace) else { return false };
+
+        let since = plan.cycle_start.unwrap_or(plan.gst.midpoint(plan.end_time));
+        let mut late = trace.events.iter().filter(|event| event.at >= Some(since));
+        plan.default_choices && late.any(|event| matches!(event.kind, EventKind::Choose { .. }))
+    }
+
     /// Returns true if the protocol promises a requirement for the run that is shown.
     ///
     /// A script can leave the model in which the promise is made: by breaking synchrony, or, for
-    /// liveness, by giving no input or by a partition that never heals.
+    /// liveness, by giving no input, by a partition that never heals, or by fixing all choices.
     pub fn is_promised(&self, required: &Required) -> bool {
         if self.is_untimely() && !self.asked.promises_without_synchrony(required.name) {
             return false;
         }
-        let cannot_progress = || self.has_no_proposer() || self.has_lasting_partition();
+        let cannot_progress = || {
+            self.has_no_proposer()
+                || self.has_lasting_partition()
+                || self.has_endless_fixed_choices()
+        };
         required.promised && !(required.class.is_liveness() && cannot_progress())
     }
 
@@ -484,7 +506,7 @@ impl Report {
         }
         let is_about_one_size = self.shown.is_some() || !question.is_about_all_sizes();
         if is_about_one_size && subject.is_outside_bound() {
-            notes.push(outside_bound(subject));
+            notes.extend(outside_bound(subject));
         }
         // The timing may matter for liveness alone, as in Paxos, and then excuses nothing else.
         let breaks_promise =
@@ -541,6 +563,12 @@ impl Report {
             return notes;
         }
 
+        if self.has_endless_fixed_choices()
+            && self.violation().is_some_and(Judgment::is_tested_liveness)
+        {
+            notes.push(Note::FixedChoices);
+        }
+
         let is_undecided = subject.descriptor.problem == Consensus::NAME
             && self.violation().is_some_and(Judgment::is_tested_liveness);
         if self.has_no_proposer() && (is_undecided || self.is_termination_unexercised()) {
@@ -581,7 +609,7 @@ impl Judgment {
 }
 
 /// Says why an experiment is outside the resilience bound of its protocol, such as n > 3f.
-fn outside_bound(subject: &Experiment) -> Note {
+fn outside_bound(subject: &Experiment) -> Option<Note> {
     let descriptor = &subject.descriptor;
     let group = subject.group;
     let mut sizes = group.n..=group.n.saturating_mul(16);
@@ -589,7 +617,13 @@ fn outside_bound(subject: &Experiment) -> Note {
 
     // If there are enough processes, the kind of faults must be the reason.
     if fewest == Some(group.n) {
-        return Note::WorseFaults { name: descriptor.name, tolerated: descriptor.faults };
+        let note = Note::WorseFaults { name: descriptor.name, tolerated: descriptor.faults };
+        return subject.capabilities.declares_faults.then_some(note);
     }
-    Note::OutsideBound { name: descriptor.name, bound: descriptor.bound.text, f: group.f, fewest }
+    Some(Note::OutsideBound {
+        name: descriptor.name,
+        bound: descriptor.bound.text,
+        f: group.f,
+        fewest,
+    })
 }

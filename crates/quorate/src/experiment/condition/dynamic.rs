@@ -85,6 +85,41 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
     }
 }
 
+/// Returns the words of a literal that are neither numbers, processes, values nor Python's own.
+pub(super) fn named_words(literal: &Literal, words: &Vocabulary) -> Vec<String> {
+    const BUILT_IN: [&str; 7] = ["None", "True", "False", "true", "false", "set", "frozenset"];
+    let split = |text: &str| {
+        let is_free = |word: &&str| {
+            !word.is_empty()
+                && !BUILT_IN.contains(word)
+                && number(word).is_none()
+                && read_id(word).is_err()
+                && words.named_value(word).is_none()
+        };
+        let parts = text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+        Vec::from_iter(parts.filter(is_free).map(String::from))
+    };
+    let of_all = |items: Vec<&Literal>| {
+        Vec::from_iter(items.into_iter().flat_map(|item| named_words(item, words)))
+    };
+
+    match &literal.syntax {
+        Syntax::Bare if number(literal.source).is_some() => Vec::new(),
+        Syntax::Bare if words.named_value(literal.source).is_some() => Vec::new(),
+        Syntax::Bare => split(literal.source),
+        Syntax::Quoted(text) => split(text),
+        Syntax::Tuple(items) | Syntax::List(items) | Syntax::Set(items) => {
+            of_all(items.iter().collect())
+        }
+        Syntax::Map(entries) => {
+            of_all(entries.iter().flat_map(|(key, value)| [key, value]).collect())
+        }
+        Syntax::Call(name, fields) => {
+            [split(name), of_all(fields.iter().map(|(_, field)| field).collect())].concat()
+        }
+    }
+}
+
 /// Returns whether `content` is what `literal` stands for. `.min(Match::Unclear)` turns a "yes"
 /// into "unclear", and `.max(Match::Unclear)` does so with a "no".
 pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {

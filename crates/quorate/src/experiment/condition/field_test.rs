@@ -107,6 +107,14 @@ impl FieldTest {
         Ok(field_test)
     }
 
+    /// Returns the words that the operand of a dynamic field takes from the protocol's code.
+    pub(super) fn named_words(&self, words: &Vocabulary) -> Vec<String> {
+        match &self.test {
+            Test::EqualsDynamic(literal) => dynamic::named_words(literal, words),
+            _ => Vec::new(),
+        }
+    }
+
     /// Refuses a test that does not fit what a Python attribute holds at the start. An order or
     /// `has` may fit a later content, so they are left to the search.
     fn check_initial(&self, content: &Term, words: &Vocabulary) -> Result<(), String> {

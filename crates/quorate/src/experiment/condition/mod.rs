@@ -26,7 +26,7 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use quorate_catalogue::CatalogueEntry;
 use quorate_kernel::any::{Facts, FieldLookup, Truth};
 use quorate_kernel::{Form, Process, Style};
-use quorate_trace::text::split_outside;
+use quorate_trace::text::{hint, split_outside};
 
 use self::dynamic::Match;
 pub(super) use self::field_test::InitialFields;
@@ -139,6 +139,26 @@ impl Condition {
             let contents = contents_seen.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
             (!contents.is_empty()).then_some((test.field, contents))
         })
+    }
+
+    /// Returns a word that a test names, although no field has ever had it and the protocol's code
+    /// does not have it either. The second text ends the sentence, with a similar word if there is
+    /// one.
+    pub(crate) fn unknown_word(&self, protocol: &CatalogueEntry) -> Option<(String, String)> {
+        let known = protocol.words.as_ref()?;
+        for atom in &self.atoms {
+            let Atom::Field { test, contents_seen } = atom else { continue };
+            if contents_seen.lock().unwrap_or_else(PoisonError::into_inner).is_none() {
+                continue;
+            }
+
+            let mut named = test.named_words(&self.words).into_iter();
+            if let Some(word) = named.find(|word| !known.contains(word)) {
+                let near = hint(&word, known.iter().map(String::as_str));
+                return Some((word, if near.is_empty() { ".".into() } else { near }));
+            }
+        }
+        None
     }
 
     /// Returns true if an atom is clearly true after a step in which `rules` have fired. Also

@@ -1,0 +1,49 @@
+"""Collects the words of a user's code, which are all that a condition can sensibly name.
+
+An attribute has no declared type. So a condition such as `never role = leadr` is simply never true,
+and only the code can tell that there is no such word.
+"""
+
+from __future__ import annotations
+
+import enum
+import re
+import types
+from typing import Any
+
+from ._inspection import Inspection
+
+
+def words_of(inspection: Inspection) -> list[str]:
+    """Returns the words in the texts and the names of classes that handlers can reach."""
+    pending: list[Any] = [function.__code__ for function in inspection.functions]
+    pending += [function.__defaults__ for function in inspection.functions]
+    pending += inspection.classes
+    pending += [value for _, value in (*inspection.named, *inspection.fields)]
+
+    texts = set()
+    visited = {}
+    while pending:
+        thing = pending.pop()
+        if id(thing) in visited:
+            continue
+        visited[id(thing)] = thing
+
+        # The exact type is asked for, because a user's object may pretend to have another.
+        kind = type(thing)
+        if kind is str:
+            texts.add(thing)
+        elif kind is types.CodeType:
+            pending += [*thing.co_consts, *thing.co_names]
+        elif kind is dict:
+            pending += thing.items()
+        elif kind in (tuple, list, set, frozenset):
+            pending += thing
+        elif issubclass(kind, enum.EnumMeta):
+            pending += [thing.__name__, *thing.__members__]
+        elif issubclass(kind, type):
+            texts.add(thing.__name__)
+        else:
+            pending.append(kind)
+
+    return sorted({word for text in texts for word in re.findall(r"\w+", text)})
