@@ -107,7 +107,7 @@ pub mod prelude {
     pub use quorate_derive::DataInQuorate as Data;
     pub use quorate_kernel::any::{Envelope, State};
     pub use quorate_kernel::{
-        Action, Ballot, Bound, ByzantineContext, ByzantineView, Clocks, Composition, Context, Cost,
+        Action, Assumption, Ballot, Bound, ByzantineContext, ByzantineView, Clocks, Composition, Context, Cost,
         DefaultSearch, Description, Domain, Epoch, Faults, Group, Inbox, Inputs, Instant, Lemma,
         LieSpace, Links, Message, Monitor, Notation, Observation, Observations, Outgoing,
         Parameter, Part, Problem, Process, ProcessSet, ProofBounds, Protocol, Request, Requirement,

@@ -383,7 +383,7 @@ pub enum Note {
     SmallerCaseProved { claim: String, question: Box<Question> },
     #[display("Also proved: {_0}")]
     VariationProved(Box<Question>),
-    #[display("The proof does not cover every value that is listed for a parameter.")]
+    #[display("The verdict does not cover every value that is listed for a parameter.")]
     SettingUnproved(Box<Question>),
     #[display("Another setting is proved only if {}.", assumed(*_0))]
     VariationProvedOnlyIf(Assumption, Box<Question>),
@@ -640,7 +640,6 @@ impl Note {
             | Self::Unserved(..)
             | Self::NoFinalStates(_)
             | Self::VariationProvedOnlyIf(..)
-            | Self::SettingUnproved(_)
             | Self::Stalls(_)
             | Self::RunsMade { .. }
             | Self::SeedsMissing { .. }
@@ -694,6 +693,7 @@ impl Note {
                 | Self::Minimised { .. }
                 | Self::Variations { .. }
                 | Self::VariationProved(_)
+                | Self::SettingUnproved(_)
         )
     }
 

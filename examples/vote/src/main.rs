@@ -110,6 +110,7 @@ impl Protocol for Votes {
             notes: "If the chair crashes, the others wait for ever.",
             // Every message takes `delay_ticks` at most.
             timing: Timing::Synchronous,
+            assumes: &[Assumption::NoPauses],
             faults: Faults::Crash,
             promises: &["uniform-agreement", "irrevocability", "commit-validity", "abort-validity"],
             rules: RULES.to_vec(),

@@ -31,6 +31,9 @@ pub struct Capabilities {
     /// Whether its author has said which faults it is for. If not, the default is only what a check
     /// tries first, and other faults are no excuse for a violation.
     pub declares_faults: bool,
+    /// Whether the values that it lists for a parameter are all to be checked, in whichever group.
+    /// Otherwise they only say what a check may vary.
+    pub lists_settings_to_check: bool,
     /// Whether its code has no handler that names the error of a failed call. Such a call then ends
     /// its task, so only safety can be expected to survive it.
     pub gives_up_after_failed_calls: bool,
@@ -103,6 +106,7 @@ impl Capabilities {
         links_include_order: false,
         lacks_source: false,
         declares_faults: true,
+        lists_settings_to_check: false,
         gives_up_after_failed_calls: false,
     };
 

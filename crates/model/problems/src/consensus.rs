@@ -198,7 +198,16 @@ pub(crate) const fn termination<P: ConsensusProblem>() -> Requirement<P> {
         source: "Coulouris et al. 2012, 15.5.1",
         class: RequirementClass::Liveness,
         monitor: Monitor::Plain(|observations, end| {
-            check_termination(P::decisions(observations), end, |p| end.correct(p))
+            // Until a correct process proposes or somebody decides, there is nothing to decide.
+            let observations = P::decisions(observations);
+            let has_task = |p: Process| {
+                observations.decisions[p.index()].is_some()
+                    || observations.inputs[p.index()].is_some() && end.correct(p)
+            };
+            if !end.group.processes().any(has_task) {
+                return Ok(());
+            }
+            check_termination(observations, end, |p| end.correct(p))
         }),
     }
 }

@@ -15,7 +15,7 @@ use quorate_simulator::semantics::{FaultModel, SystemModel};
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;
 use crate::question::Adversary;
-use crate::scope::{InfiniteRuns, Limits, Model, Scope, Start};
+use crate::scope::{InfiniteRuns, Limit, Limits, Model, Scope, Start};
 use crate::script::Event;
 
 /// Returns the faults of a theorem that covers the runs of an experiment.
@@ -135,6 +135,13 @@ pub(super) fn covers_liveness(experiment: &Experiment) -> bool {
 /// Returns the scope that a theorem for these `sizes` has covered.
 pub(super) fn covered_scope(experiment: &Experiment, sizes: Sizes) -> Arc<Scope> {
     let mut covered = Scope { limits: Limits::default(), ..experiment.scope.clone() };
+
+    // A question that rules out a kind of fault is about a milder model, which its verdict names.
+    for limit in [Limit::Crashes, Limit::Restarts, Limit::Lies] {
+        if experiment.scope.limits.count(limit) == Some(0) {
+            covered.limits.set(limit, 0);
+        }
+    }
 
     // A vector of inputs and the name of a traitor make sense in only one group.
     let is_of_one_group = covered.start.inputs.is_some() || !covered.start.traitors.is_empty();

@@ -38,7 +38,10 @@ pub(super) fn prepare(
     // A checkpoint names its question and its options, so that no other search can continue it.
     let hosts = options.hosts.clone();
     let host = hosts.as_ref().map(|hosts| format!(" # {hosts:?}")).unwrap_or_default();
-    let command = experiment.explicit().group(experiment.group).command();
+    // The search is the same whether or not a theorem was tried before it.
+    let mut question = experiment.explicit().group(experiment.group);
+    question.search.no_theorem = false;
+    let command = question.command();
     let command = format!("{command}{host}\n");
     // The saved states are those of the code as it was, so after an edit they would prove nothing.
     let question = format!("{command}{:?}\n{}", options.scope, code_hash(experiment).unwrap_or(0));

@@ -26,10 +26,9 @@ use std::sync::Arc;
 use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload};
 use quorate_kernel::any::{AnyMessage, AnyProtocol, Instrumentation};
 use quorate_kernel::{
-    Faults, Observations as _, Problem as _, Process, Protocol as _, Setup, Timing, Value,
+    Faults, Observations as _, Process, Protocol as _, Setup, Timing, Value,
     Violation,
 };
-use quorate_problems::Consensus;
 use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, SystemModel};
 use quorate_simulator::{
     CheckedRun, CounterexampleMinimiser, EnabledEvent, FaultPlanGenerator, MessageOutcome, NEVER,
@@ -41,7 +40,6 @@ use quorate_trace::validator::{CounterexampleKind, validate};
 use quorate_trace::{Header, TimingAssumptions};
 
 use crate::engine::stuck::what_repeats;
-use crate::engine::termination::TERMINATION;
 use crate::error::{Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
@@ -270,11 +268,9 @@ impl<'e> NetworkRunner<'e> {
         let summary = |who| self.process_summary(who, plan, &ran, outcome);
         let processes = Vec::from_iter(experiment.everyone().processes().map(summary));
 
-        let has_nothing_to_decide = self.has_nothing_to_decide(&processes);
         let mut requirements = Vec::new();
         for (index, required) in self.required.iter().enumerate() {
             let monitored = match self.monitored(&checked, index) {
-                _ if has_nothing_to_decide && required.name == TERMINATION => Monitored::Vacuous,
                 Monitored::Holds if exercised >> index & 1 == 0 => Monitored::Vacuous,
                 monitored => monitored,
             };
@@ -316,18 +312,6 @@ impl<'e> NetworkRunner<'e> {
         let time = Some(self.assumptions(plan, outcome));
         let header = Header { time, ..run.header(last_round) };
         run.with_trace(header, ran.events, outcome.done_at)
-    }
-
-    /// Returns true for a single run of consensus in which no correct process has an input, and
-    /// nobody has decided. Like a log without requests, it does not exercise termination.
-    fn has_nothing_to_decide(&self, processes: &[ProcessSummary]) -> bool {
-        let experiment = self.experiment;
-        let is_idle = |process: &ProcessSummary| {
-            process.output.is_none() && (process.input.is_none() || process.fault.is_some())
-        };
-        experiment.task == Task::Run
-            && experiment.descriptor.problem == Consensus::NAME
-            && processes.iter().all(is_idle)
     }
 
     /// Returns what a run says about the requirement with this index.

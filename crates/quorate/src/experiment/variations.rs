@@ -53,15 +53,12 @@ impl Experiment {
     }
 
     /// Returns true for a check that is also about the other values of the parameters.
-    ///
-    /// A user who lists several values takes all of them to be checked, in whichever group. For a
-    /// protocol whose claims have conformance tests, they are only variations.
     pub(super) fn leaves_settings_open(&self) -> bool {
         let is_general = self.task.is_check()
             && !self.task.needs_state_graph()
             && self.question.origin.is_none()
             && !self.capabilities.has_opaque_states();
-        is_general && (self.has_variations || !self.capabilities.trusts_declarations())
+        is_general && (self.has_variations || self.capabilities.lists_settings_to_check)
     }
 
     /// Returns the keys of the subject and the model that the question sets to their defaults.

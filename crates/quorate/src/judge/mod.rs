@@ -298,9 +298,10 @@ fn weakest_outcome(asked: &Experiment, judgments: &[Judgment]) -> Outcome {
         }
     }
 
-    // A single run may exercise nothing, and is the answer all the same.
+    // A single run may exercise nothing. Unless something was named, it is the answer all the same.
     let is_unexercised = |judgment: &Judgment| judgment.status == Status::NotExercised;
-    if asked.task == Task::Run && judgments.iter().any(is_unexercised) {
+    let is_named = !asked.question.subject.require.is_empty();
+    if asked.task == Task::Run && !is_named && judgments.iter().any(is_unexercised) {
         return Outcome::Holds;
     }
 
@@ -322,10 +323,10 @@ fn counts_for_verdict(asked: &Experiment, judgment: &Judgment, is_alone: bool) -
 
     match judgment.outcome {
         // A standard problem has many requirements, and a protocol need not give each something to
-        // judge. Nor need a single run. But what the user has named or written must be tested.
+        // judge. Nor need a single run. But a check must test what the user has named or written.
         Outcome::NotTested => {
             let is_named = !asked.question.subject.require.is_empty();
-            is_named || required.is_own && !is_library && asked.task != Task::Run
+            asked.task != Task::Run && (is_named || required.is_own && !is_library)
         }
         // A single run has ended before liveness was due. That is fine if nobody has promised it,
         // or if the run was asked to stay undecided.

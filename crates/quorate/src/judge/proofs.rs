@@ -149,7 +149,7 @@ pub(crate) fn needs_proof<'e>(
 
     let proves_something = |found: &Evidence| {
         let mut findings = found.findings.iter();
-        findings.any(|(required, finding)| !is_no_panic(required.name) && !finding.is_open())
+        findings.any(|(required, finding)| !is_no_panic(required.name) && finding.holds())
     };
     let mut proofs = Vec::from_iter(evidence);
     proofs.retain(|found| found.ballots().is_some() || found.theorem().is_some());
@@ -159,11 +159,9 @@ pub(crate) fn needs_proof<'e>(
         return true;
     }
 
-    let is_covered = proofs.iter().any(|found| {
-        !matches!(
-            found.finding(required.name),
-            None | Some(Finding::Open(OpenReason::BeyondMethod))
-        )
+    let is_covered = proofs.iter().any(|found| match found.finding(required.name) {
+        None | Some(Finding::Vacuous | Finding::Open(OpenReason::BeyondMethod)) => false,
+        Some(_) => true,
     });
     let is_own_safety = required.is_own && !required.class.is_progress();
     is_covered || is_own_safety || !proofs.into_iter().any(proves_something)

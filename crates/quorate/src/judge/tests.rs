@@ -39,14 +39,15 @@ fn a_proof_in_rounds_counts_only_for_its_question() {
     ];
     assert_only_for_its_question(
         Outcome::Proved,
-        "protocol = 'flood-set'; f = 1; require = 'agreement'",
+        "protocol = 'flood-set'; f = 1; require = 'agreement'; no-theorem = true",
         &pairs,
     );
 }
 
 #[test]
 fn a_proof_on_a_network_counts_only_for_its_question() {
-    let base = "protocol = 'paxos'; n = 2; f = 0; inputs = [0, 1]; require = 'agreement'";
+    let base = "protocol = 'paxos'; n = 2; f = 0; inputs = [0, 1]; require = 'agreement'; \
+        no-theorem = true";
     let narrower = [
         "no-duplicates = true",
         "requests-first = true",
@@ -74,6 +75,27 @@ fn a_proof_on_a_network_counts_only_for_its_question() {
         &format!("{base}; crash-stop = true; no-duplicates = true"),
         &pairs,
     );
+}
+
+#[test]
+fn a_theorem_counts_only_for_its_code_its_model_and_its_sizes() {
+    let pairs = [
+        ("", "mutant = 'one-round-early'"),
+        ("", "rounds = 1"),
+        ("", "values = 3"),
+        ("", "faults = 'omission'"),
+        ("", "links = 'lossy'"),
+        ("", "max-flips = 1"),
+        ("", "timing = 'asynchronous'"),
+        ("inputs = [0, 1, 1]", ""),
+        ("all-sizes = true; f = 1", "all-sizes = true"),
+        ("no-theorem = true", "all-sizes = true"),
+    ];
+    let base = "protocol = 'flood-set'; require = 'agreement'";
+    assert_only_for_its_question(Outcome::Proved, base, &pairs);
+
+    let evidence = gather(&experiment(base), &SoFar::default()).expect(base).evidence;
+    assert_eq!(outcome(&format!("{base}; all-sizes = true"), &evidence), Some(Outcome::Proved));
 }
 
 #[test]

@@ -59,6 +59,8 @@ const VARIATIONS_WORK: Work = Work::seconds(2.0);
 /// The work of the first search of one variation.
 const VARIATION_WORK: Work = Work::STATE.times(50_000);
 
+/// The most work of a theorem and its real runs that is repeated for other settings unasked.
+const CHEAP_THEOREM_WORK: Work = Work::seconds(0.3);
 /// The work of the random runs of a setting that is not searched.
 const FEW_RUNS_WORK: Work = Work::seconds(0.03);
 
@@ -167,37 +169,48 @@ pub(super) fn settings(
     answer: Stages,
 ) -> Result<()> {
     let ledger = &scheduler.ledger;
-    let has_theorem = ledger.has_theorem();
-    let is_trusted = asked.capabilities.trusts_declarations();
     let are_varied = asked.has_variations
         && matches!(asked.task, Task::Check | Task::Guided(_))
-        && (asked.network.is_none() || !asked.is_bounded());
-    let is_wanted = has_theorem || !are_varied && !is_trusted;
-    if !asked.has_open_settings || !is_wanted || !ledger.is_clean() || ledger.is_stopped() {
+        && (asked.network.is_none() || !asked.is_bounded())
+        && !ledger.has_theorem();
+    if !asked.has_open_settings || are_varied || !ledger.is_clean() {
         return Ok(());
     }
 
+    // Unless the user has asked for them, other settings must not multiply the time of a check.
+    let are_asked = asked.capabilities.lists_settings_to_check || asked.task == Task::AllSizes;
+    let is_worthwhile = are_asked || ledger.has_theorem();
+    let mut work_left = if are_asked {
+        scaled(asked, VARIATIONS_WORK).max(ledger.work()).times(2)
+    } else if ledger.work() <= CHEAP_THEOREM_WORK {
+        VARIATIONS_WORK
+    } else {
+        Work::ZERO
+    };
+
     let first = judge(asked, &ledger.evidence)?;
-    let mut work_left = scaled(asked, VARIATIONS_WORK).max(ledger.work());
     let mut unproved = None;
     for mut question in other_settings(asked) {
         question.files = Files::default();
+        let note = Note::SettingUnproved(Box::new(question.bare()));
+        if !is_worthwhile || scheduler.ledger.is_stopped() {
+            unproved.get_or_insert(note);
+            break;
+        }
         let Some(setting) = asked.try_with(question) else { continue };
 
-        // Conformance tests check the claims of a trusted protocol, so a few runs are enough.
-        let is_whole = !is_trusted && work_left > Work::ZERO;
-        let stages = if is_whole { answer } else { a_few_runs };
-        let ledger = scheduler.ask("setting", &setting, stages)?;
+        let is_whole = work_left > Work::ZERO;
+        let ledger = scheduler.ask("setting", &setting, if is_whole { answer } else { a_few_runs })?;
         work_left = work_left.without(ledger.work());
 
-        let is_alike = is_whole && is_as_proved(&judge(&setting, &ledger.evidence)?, &first);
-        if is_alike || ledger.violation().is_some() {
+        if ledger.violation().is_some() {
             scheduler.accept(evidence_of_variation(&setting, &ledger));
-        } else if !is_trusted {
-            unproved.get_or_insert(Note::SettingUnproved(Box::new(setting.question.bare())));
-        }
-        if !scheduler.ledger.is_clean() {
             return Ok(());
+        }
+        if is_whole && is_as_proved(&judge(&setting, &ledger.evidence)?, &first) {
+            scheduler.accept(evidence_of_variation(&setting, &ledger));
+        } else {
+            unproved.get_or_insert(note);
         }
     }
     if let Some(note) = unproved {

@@ -188,13 +188,22 @@ fn prove_for_all_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     let is_named = !asked.question.subject.require.is_empty();
     let unsettled = |ledger: &Ledger| -> Result<Vec<Required>> {
         let mut required = asked.requirements()?.required;
-        required.retain(|required| !is_settled(asked, &ledger.evidence, required.name));
+        let theorem = ledger.evidence.iter().find(|evidence| evidence.theorem().is_some());
+        required.retain(|required| {
+            // A search by ballots would be as vacuous as the theorem.
+            let finding = theorem.and_then(|theorem| theorem.finding(required.name));
+            let is_vacuous = ledger.has_theorem() && matches!(finding, Some(Finding::Vacuous));
+            !is_settled(asked, &ledger.evidence, required.name) && !is_vacuous
+        });
         Ok(required)
     };
 
     let may_be_proved = |required: &Required| is_named || !required.class.is_progress();
     if scheduler.ledger.is_clean() && unsettled(&scheduler.ledger)?.iter().any(may_be_proved) {
-        search_by_ballots(scheduler, asked)?;
+        let is_proved = search_by_ballots(scheduler, asked)?;
+        if !is_proved {
+            return Ok(());
+        }
     }
 
     // The proof leaves out progress, and what reads more than outputs. No run has judged those yet.
@@ -216,9 +225,9 @@ fn prove_for_all_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     }
 }
 
-/// Tries the search by ballots. If that fails, the usual searches look for a counterexample, since
-/// a failed proof is none.
-fn search_by_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+/// Returns true if the search by ballots proves all that it must. If not, the usual searches look
+/// for a counterexample, since a failed proof is none.
+fn search_by_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Result<bool> {
     let usual = usual_check_of_safety(asked)?;
 
     // Random runs tell whether the protocol asks for ballots at all. An interpreter can afford few
@@ -257,7 +266,7 @@ fn search_by_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()
         scheduler.report_notes(verdict.notes.iter().filter(is_reason));
         search(scheduler, &usual)?;
     }
-    Ok(())
+    Ok(is_proved)
 }
 
 /// Returns the ordinary check of the same group and of those requirements that a proof for all
@@ -290,10 +299,11 @@ fn only_guided(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         limits != Limits::default() || asked.flips > 0 || asked.fault_model().is_lossy()
     };
 
-    // These two options may name their defaults, which the scope has resolved.
+    // These options may name their defaults, which the scope has resolved, or change nothing here.
     let switches = &asked.question.search;
     let harmless = question::Search {
         guided: switches.guided,
+        no_theorem: switches.no_theorem,
         fairness: switches.fairness,
         adversary: switches.adversary,
         ..question::Search::default()

@@ -479,6 +479,13 @@ impl Question {
         self
     }
 
+    /// Asks for a search of one group, even if a theorem for all sizes answers the question.
+    #[must_use]
+    pub fn no_theorem(mut self) -> Self {
+        self.search.no_theorem = true;
+        self
+    }
+
     /// Returns the question without its budget, files and labels, which select no runs.
     #[must_use]
     pub fn bare(&self) -> Self {

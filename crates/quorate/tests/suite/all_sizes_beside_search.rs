@@ -66,8 +66,7 @@ fn compare(question: &Question, n: u16, f: u16) -> bool {
         .expect("the verifier agrees")
         .unproved;
 
-    // An option that a proof for all sizes refuses keeps the check from adding one.
-    let sized = question.clone().group(Group { n, f }).faults(model).max_flips(0);
+    let sized = question.clone().group(Group { n, f }).faults(model).no_theorem();
     let sized = names.iter().fold(sized, |question, name| question.require(name));
     let searched =
         quorate::ask(quorate_built_in::with_omissions(), &sized).expect("the question is valid");

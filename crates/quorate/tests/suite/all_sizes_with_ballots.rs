@@ -25,18 +25,16 @@ fn in_one_line(verdict: &Verdict) -> String {
 }
 
 #[test]
-fn a_plain_check_of_paxos_gives_the_whole_theorem_and_samples_nothing() -> Result<()> {
+fn a_plain_check_of_paxos_gives_the_whole_theorem_beside_real_runs() -> Result<()> {
     let verdict = check(&paxos())?;
     assert_eq!(verdict.outcome, Outcome::Proved, "{verdict}");
-    assert_eq!(
-        verdict.headline(),
-        " for all n > 2f and all ballots, termination only if processes take turns (paxos)"
-    );
+    assert_eq!(verdict.headline(), " safe for all n > 2f and all ballots (paxos)");
+    assert!(in_one_line(&verdict).contains("terminates if in the end one process"), "{verdict}");
 
     for name in ["uniform-agreement", "validity-proposed", "one-value-chosen", "termination"] {
         assert!(verdict.names(Outcome::Proved).contains(&name), "{name}: {verdict}");
     }
-    assert_eq!(verdict.statistics.runs, 0);
+    assert!(verdict.statistics.runs > 0 && verdict.states().is_none(), "{verdict}");
     Ok(())
 }
 

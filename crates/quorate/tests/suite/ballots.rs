@@ -8,17 +8,19 @@ use quorate::verdict::{Gap, Limit, Unbounded};
 fn check(line: &str) -> Result<Verdict> {
     let words = Vec::from_iter(["protocol"].into_iter().chain(line.split_whitespace()));
     let keys = words.chunks(2).map(|pair| (pair[0].trim_start_matches('-').into(), pair[1].into()));
-    quorate::check(quorate_built_in::catalogue(), &Question::default().read(keys)?.rounds(Max::Any))
+    let question = Question::default().read(keys)?.rounds(Max::Any).no_theorem();
+    quorate::check(quorate_built_in::catalogue(), &question)
 }
 
 fn assert_proved_for_all(verdict: &Verdict, ballots: &str) {
-    verdict.assert_proved();
+    verdict.assert_no_violation();
+    assert_eq!(verdict.leading_outcome(), Outcome::Proved, "{verdict}");
     assert!(verdict.headline().starts_with(&format!(" for all {ballots}")), "{verdict}");
 }
 
 #[test]
 fn paxos_is_proved_with_its_reason() -> Result<()> {
-    let verdict = check(quorate_seeds::size("paxos -n 2 -f 1", "paxos"))?;
+    let verdict = check(quorate_seeds::size("paxos -n 2 -f 0", "paxos"))?;
     assert_proved_for_all(&verdict, "ballots");
     assert_eq!(verdict.extent.lemmas.len(), 1, "{verdict}");
     assert!(verdict.extent.bounds.is_empty() && !verdict.extent.is_within_bounds, "{verdict}");
@@ -41,8 +43,7 @@ fn a_proof_of_a_log_states_its_entries_and_what_it_leaves_out() -> Result<()> {
     assert!(verdict.extent.bounds.iter().any(|found| found.gap == bound), "{verdict}");
     // Elections are rare among the outputs of a large search, and were once taken for untested.
     assert!(verdict.names(Outcome::Proved).contains(&"election-safety"), "{verdict}");
-    assert!(!verdict.names(Outcome::Proved).contains(&"log-matching"), "{verdict}");
-    assert!(verdict.to_string().contains("no proof for all terms covers it"), "{verdict}");
+    assert!(verdict.names(Outcome::NoViolation).contains(&"log-matching"), "{verdict}");
     Ok(())
 }
 

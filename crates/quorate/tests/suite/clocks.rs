@@ -370,7 +370,7 @@ impl Protocol for Standby {
 fn a_first_boot_may_pause_too() {
     let subject = protocol::<Standby>()
         .invariant("one-leader", |state| state.processes().filter(|p| p.leads).count() <= 1);
-    check(&subject, "0,-", "drift=0,pause=4.999ms").assert_proved();
+    check(&subject, "0,-", "drift=0,pause=4.999ms,boots=0").assert_proved();
     check(&subject, "0,-", "drift=0,pause=5ms").assert_violated("one-leader");
 }
 

@@ -76,7 +76,7 @@ fn ordinary_field_types_and_runtime_descriptions_work() -> quorate::Result<()> {
         };
         quorate::protocol_as::<MixedFieldTypesProtocol>(description).invariant("floor", holds)
     };
-    above(2).check(&Question::new(2, 0))?.assert_proved();
+    above(2).check(&Question::new(2, 0).links(Links::Reliable))?.assert_proved();
     let verdict = above(1).check(&Question::new(2, 0))?;
     verdict.assert_violated("floor");
     let text = format!("{verdict}{:?}", verdict.trace());

@@ -105,7 +105,7 @@ fn an_invariant_sees_the_group_of_the_handlers_and_can_list_the_clients_too() {
 fn a_server_that_restarts_repeats_a_ticket() -> quorate::Result<()> {
     let (subject, question) =
         (protocol::<Tickets<2>>(), Question::new(1, 0).require("linearizability"));
-    subject.check(&question)?.assert_proved();
+    subject.check(&question.clone().links(Links::Reliable))?.assert_proved();
     assert_eq!(subject.check(&question.max_crashes(1).max_restarts(1))?.outcome.word(), "violated");
     Ok(())
 }

@@ -9,7 +9,8 @@ fn check(line: &str) -> Result<Verdict> {
     let line = format!("protocol {line} --require termination");
     let words = Vec::from_iter(line.split_whitespace());
     let keys = words.chunks(2).map(|pair| (pair[0].trim_start_matches('-').into(), pair[1].into()));
-    quorate::check(quorate_built_in::catalogue(), &Question::default().read(keys)?.rounds(Max::Any))
+    let question = Question::default().read(keys)?.rounds(Max::Any).no_theorem();
+    quorate::check(quorate_built_in::catalogue(), &question)
 }
 
 fn in_one_line(verdict: &Verdict) -> String {
@@ -25,10 +26,10 @@ fn group() -> &'static str {
 fn paxos_decides_within_two_ballots_and_the_verdict_states_the_condition() -> Result<()> {
     let verdict = check(&format!("paxos {}", group()))?;
     verdict.assert_proved();
-    assert!(verdict.headline().contains("only if processes take turns"), "{verdict}");
+    assert!(verdict.headline().contains("terminates if one process tries alone"), "{verdict}");
     assert!(verdict.extent.assumes.contains(&Assumed::Turns), "{verdict}");
     assert!(in_one_line(&verdict).contains("decides within 2 ballots"), "{verdict}");
-    assert!(in_one_line(&verdict).contains("quorate run paxos-duel"), "{verdict}");
+    assert!(in_one_line(&verdict).contains("timeouts outlast all messages"), "{verdict}");
     Ok(())
 }
 

@@ -36,6 +36,7 @@ const TOP_LEVEL_KEYS: &[&str] = &[
     "seed",
     "reproduce",
     "premises",
+    "sizes",
     "within_bounds",
     "probabilistic",
     "unbounded",
@@ -54,7 +55,7 @@ pub(crate) fn assert_verdict_shape(json: &Json, what: &str) {
     assert_keys(
         json,
         TOP_LEVEL_KEYS,
-        &["rules", "notes", "bounds", "run", "slowest", "mutant", "cut_short"],
+        &["rules", "notes", "bounds", "run", "slowest", "mutant", "cut_short", "all_sizes"],
         what,
     );
     assert_eq!(json["schema"], "quorate/verdict", "{what}");
@@ -71,7 +72,7 @@ pub(crate) fn assert_verdict_shape(json: &Json, what: &str) {
     }
     assert!(json["seed"].is_u64() && json["reproduce"].is_string(), "{what}");
     for requirement in json["requirements"].as_array().expect("requirements are a list") {
-        assert_keys(requirement, &["name", "promised", "verdict", "witness"], &[], what);
+        assert_keys(requirement, &["name", "promised", "verdict", "status", "words", "sizes", "witness"], &[], what);
         assert!(requirement["promised"].is_boolean(), "{what}: {requirement}");
         let violated = requirement["verdict"] == "violated";
         assert_eq!(violated, !requirement["witness"].is_null(), "{what}: {requirement}");

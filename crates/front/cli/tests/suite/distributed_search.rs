@@ -9,7 +9,7 @@ use serde_json::Value as Json;
 use crate::program::{quorate, split, temp_folder, write_file};
 
 const PAXOS: &str =
-    "check paxos --inputs 0,1,- --set start=all --timing asynchronous --format json";
+    "check paxos --no-theorem --inputs 0,1,- --set start=all --timing asynchronous --format json";
 
 /// Starts one process per command line. `address` must be unique to the test.
 fn start<const N: usize>(at: &Path, address: &str, lines: [&str; N]) -> [Child; N] {
@@ -65,7 +65,7 @@ fn a_killed_host_ends_the_search_without_a_proof() {
 fn hosts_with_different_questions_do_not_search() {
     let at = temp_folder("hosts-different");
     for mut host in
-        start(&at, "127.0.27.3", ["check paxos --max-timeouts 0", "check paxos --max-timeouts 1"])
+        start(&at, "127.0.27.3", ["check paxos --no-theorem --max-timeouts 0", "check paxos --no-theorem --max-timeouts 1"])
     {
         assert_eq!(host.wait().expect("it ends").code(), Some(2));
     }

@@ -9,7 +9,7 @@ use crate::program::split;
 /// Starts a check whose guided searches go on for an hour, long after its proof.
 fn start(options: &str) -> Child {
     Command::new(PROGRAM)
-        .args(split(&format!("check paxos -n 2 -f 0 --threads 1 {options}")))
+        .args(split(&format!("check paxos --no-theorem -n 2 -f 0 --threads 1 {options}")))
         .env_remove("QUORATE_PROGRESS")
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())

@@ -98,7 +98,7 @@ fn a_question_round_trips_through_its_command_line() -> quorate::Result<()> {
         for line in [question.command(), typed.reproduce()] {
             let again = run_printed(&format!("{line} --format json")).json();
             assert_eq!(again["verdict"], typed.outcome.word(), "{line}");
-            assert_eq!(again["work"]["states"].as_u64(), typed.states(), "{line}");
+            assert_eq!(again["work"]["states"], typed.states().unwrap_or(0), "{line}");
         }
     }
     Ok(())

@@ -77,10 +77,8 @@ impl Asker<'_> {
     /// Answers a question about one size.
     fn ask(&mut self, mut question: Question) -> Result<OneSize> {
         // The other methods refuse what steers or limits a search.
-        if question.method != Method::Check || question.search.guided.is_some() {
-            question.search.no_theorem = false;
-        }
         if question.method != Method::Check {
+            question.search.no_theorem = false;
             question.budget.memory = None;
         }
 

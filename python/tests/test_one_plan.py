@@ -1,0 +1,324 @@
+"""The answer does not depend on how one asks (decision 0091).
+
+Each question is asked in many ways, from outside, and two laws are checked on the status and the
+scope of every requirement:
+
+1. A narrower question never gets a weaker answer.
+2. No way of asking proves what another one violates within the same scope.
+"""
+
+import functools
+import json
+import random
+import re
+from dataclasses import dataclass
+
+import pytest
+from anonymous_grammar import source
+from conftest import ROOT, cases, quorate, rows, seeds, sized
+from lab_client import check_in_lab
+
+import quorate as q
+from quorate._loading import load
+
+CASES = ROOT / "python" / "tests" / "cases" / "one_plan"
+GALLERY = ROOT / "examples" / "designs"
+
+#: The statuses without a counterexample, from the weakest to the strongest.
+STRENGTH = {"inconclusive": 0, "not-tested": 1, "no-violation": 1, "holds": 2}
+
+
+@dataclass(frozen=True)
+class Scope:
+    """Where a requirement is proved."""
+
+    #: The sizes of a theorem, such as "all n > 2f", or None for the verdict's own group.
+    sizes: str | None
+    #: The bounds that Quorate has chosen.
+    bounds: frozenset[str]
+
+
+class Answer:
+    """What a verdict says of each requirement."""
+
+    def __init__(self, way, verdict):
+        self.way, self.verdict = way, verdict
+        self.group = verdict["n"], verdict["f"]
+        self.statuses = {line["name"]: line["verdict"] for line in verdict["requirements"]}
+        self.is_violated = verdict["verdict"] == "violated"
+
+    def scope(self, name):
+        if self.statuses.get(name) != "holds":
+            return None
+        theorem = self.verdict.get("all_sizes", {"proved_for": None, "except": []})
+        sizes = None if name in theorem["except"] else theorem["proved_for"]
+        gaps = [gap for gap in self.verdict["gaps"] if name in gap["requirements"]]
+        return Scope(sizes, frozenset(gap["text"] for gap in gaps if gap["chosen"]))
+
+    def proves_whole(self, name, group):
+        """Returns true if the requirement is proved for every run of this group."""
+        scope = self.scope(name)
+        if scope is None or scope.bounds:
+            return False
+        return group == self.group or contains(scope.sizes, group)
+
+    def __repr__(self):
+        return f"{self.way}: { {name: (self.statuses[name], self.scope(name)) for name in self.statuses} }"
+
+
+def contains(sizes, group):
+    """Returns true if sizes such as "all n > 2f" have a group. Other forms count as having none."""
+    match = re.fullmatch(r"all n > (\d*)f", sizes or "")
+    return bool(match) and group[0] > int(match[1] or 1) * group[1]
+
+
+@functools.cache
+def ask(target, *options):
+    """Returns the answer of the command line, or None if it refuses the question."""
+    done = quorate("check", target, *options, "--format", "json", cwd=CASES)
+    if done.returncode == 2:
+        return None
+    assert done.stdout, done.stderr
+    return Answer(" ".join(map(str, ["check", target, *options])), json.loads(done.stdout))
+
+
+def assert_same(first, second):
+    assert first.verdict["verdict"] == second.verdict["verdict"], (first, second)
+    if first.is_violated:
+        return
+    assert first.statuses == second.statuses, (first, second)
+    for name in first.statuses:
+        assert first.scope(name) == second.scope(name), (first, second)
+
+
+def assert_not_weaker(narrow, wide):
+    """The first law. A violation ends a check, so the other requirements then get no answer."""
+    if narrow.is_violated or wide.is_violated:
+        return
+    for name in narrow.statuses.keys() & wide.statuses.keys():
+        if wide.proves_whole(name, narrow.group):
+            assert narrow.proves_whole(name, narrow.group), (name, narrow, wide)
+        elif wide.statuses[name] != "inconclusive" and not narrow.verdict["cut_short"]:
+            assert STRENGTH[narrow.statuses[name]] > 0, (name, narrow, wide)
+
+
+def assert_consistent(first, second):
+    """The second law. The first answer may not come from a question with further bounds."""
+    for name, status in second.statuses.items():
+        if status == "violated" and not first.is_violated:
+            assert not first.proves_whole(name, second.group), (name, first, second)
+
+
+def same_ways(target, plain, folder):
+    """Yields the answers to the same question, asked otherwise."""
+    model = plain.verdict["model"]
+    faults = model["faults"].removesuffix("-recovery")
+    defaults = [["--values", "2"], ["--seed", "1", "--threads", "1"], ["--timing", model["timing"]]]
+    if faults in ("crash", "byzantine"):
+        defaults.append(["--faults", faults])
+    # A counterexample may be one of another model.
+    for options in defaults[: 2 if plain.is_violated else None]:
+        yield ask(target, *options)
+    yield ask(target, "--checkpoint", folder / "saved")
+
+    file, _, name = target.partition(":")
+    protocol = load(str(CASES / file), name or None) if file.endswith(".py") else target
+    yield Answer(f"q.check({target})", q.check(protocol).json)
+
+
+def assert_laws(target, folder, ways):
+    plain = ask(target)
+    assert plain is not None, target
+    n, f = plain.group
+
+    if "same" in ways:
+        for answer in filter(None, same_ways(target, plain, folder)):
+            assert_same(plain, answer)
+
+    answers = [plain]
+    if "wider" in ways:
+        for wide in filter(None, [ask(target, "--all-sizes"), ask(target, "--rounds", "any")]):
+            assert_not_weaker(plain, wide)
+            answers.append(wide)
+
+    if "narrower" in ways:
+        # A theorem also covers the groups that are larger than the usual one.
+        groups = [(n, f), (max(n - 1, 1), 0)]
+        if any(scope and scope.sizes for scope in map(plain.scope, plain.statuses)):
+            groups += [(n + 2, f), (4 * n, f + 1)]
+        narrower = [ask(target, "-n", group[0], "-f", group[1]) for group in groups]
+        for narrow in filter(None, narrower):
+            for wide in answers:
+                if narrow.group == plain.group or wide.verdict.get("all_sizes"):
+                    assert_not_weaker(narrow, wide)
+        answers += filter(None, narrower)
+
+    for first in answers:
+        for second in answers:
+            assert_consistent(first, second)
+
+
+ALL_WAYS = ["same", "wider", "narrower"]
+
+
+def catalogue():
+    """Returns the protocols with a theorem, and at full size some others that the seed draws."""
+    names = ["phase-king", "flood-set", "bracha", "paxos", "ben-or", "two-phase-commit", "om"]
+    listed = json.loads(quorate("list", "--format", "json").stdout)["protocols"]
+    others = sorted({protocol["name"] for protocol in listed} - {*names})
+    drawn = random.Random(seeds(short=1, full=1)[0]).sample(others, sized(short=0, full=3))
+    return cases(names + drawn, slow=names[3:] + drawn)
+
+
+@pytest.mark.parametrize("ways", ALL_WAYS)
+@pytest.mark.parametrize("name", catalogue())
+def test_the_catalogue(name, ways, tmp_path):
+    assert_laws(name, tmp_path, [ways])
+
+
+@pytest.mark.parametrize("options", [["-n", "5"], ["--values", "2"], ["--checkpoint", "{}"]])
+def test_paxos_of_the_catalogue_keeps_its_theorem(options, tmp_path):
+    answer = ask("paxos", *(option.format(tmp_path / "saved") for option in options))
+    assert len(answer.statuses) == 6
+    assert {answer.scope(name) for name in answer.statuses} == {Scope("all n > 2f", frozenset())}
+
+
+@pytest.mark.parametrize(
+    ("name", "n", "f"),
+    rows(
+        [("phase-king", 9, 2), ("phase-king-3f", 3, 1), ("paxos", 5, 2), ("ben-or", 3, 1)],
+        slow=["paxos", "ben-or"],
+    ),
+)
+def test_the_lab_on_the_catalogue(name, n, f):
+    assert_same(ask(name, "-n", n, "-f", f), Answer("the lab", check_in_lab(name, n, f)))
+
+
+def gallery():
+    designs = [f"{file}:{name}" for file in sorted(GALLERY.glob("*.py")) for name in names_in(file)]
+    drawn = random.Random(seeds(short=1, full=1)[0]).sample(designs, sized(short=0, full=3))
+    return cases(["flag.py", *drawn], slow=drawn)
+
+
+def names_in(file):
+    return re.findall(r"^class (\w+)\((?:q\.Protocol|(?!q\.))", file.read_text(encoding="utf-8"), re.M)
+
+
+@pytest.mark.parametrize("ways", ALL_WAYS)
+@pytest.mark.parametrize("target", gallery())
+def test_the_gallery(target, ways, tmp_path):
+    assert_laws(target, tmp_path, [ways])
+
+
+@pytest.mark.full_size
+@pytest.mark.parametrize("seed", seeds(short=1, full=2))
+def test_generated_classes(seed, tmp_path):
+    file = tmp_path / f"generated_{seed}.py"
+    file.write_text(source(seed))
+    assert_laws(str(file), tmp_path, ALL_WAYS)
+
+
+MISTAKES = ["parameter.py", "own_invariant.py", "paxos.py", "heartbeat.py", "nothing_durable.py"]
+
+
+@pytest.mark.parametrize("target", cases(MISTAKES, slow=MISTAKES[1:]))
+def test_reported_classes(target, tmp_path):
+    assert_laws(target, tmp_path, sized(short=["wider"], full=ALL_WAYS))
+
+
+#: A command, its exit code, and patterns that its output has.
+REPORTED = [
+    ("paxos.py", 0, ["^proved safe for all n > 2f and all ballots", "^  terminates  if in the end"]),
+    ("parameter.py --all-sizes", 10, ["^violated: agreement", "extra=0"]),
+    ("parameter.py -n 3", 10, ["^violated: agreement", "extra=0"]),
+    ("heartbeat.py --all-sizes --require termination", 12, ["faults      none"]),
+    ("heartbeat.py --rounds any --require termination", 12, ["faults      none"]),
+    ("heartbeat.py --rounds any --require termination --no-theorem", 12, ["faults      none"]),
+    ("heartbeat.py", 0, ["^proved for all n", "Termination is not promised, and is violated"]),
+    ("short_timeout.py --all-sizes --require termination", 12, ["faults      none"]),
+    ("never_decides.py --all-sizes", 20, ["^not-tested: agreement"]),
+    ("reachable_dropped.py --all-sizes", 20, ["not reached: decision"]),
+    ("own_invariant.py --all-sizes --expect holds", 1, ["^violated: one-value"]),
+    ("nothing_durable.py --all-sizes", 0, ["assumes     no process restarts"]),
+    ("nack_highest_vote.py --rounds any", 0, ["^proved for all n > 2f and all ballots"]),
+    ("p01_nack.py --all-sizes -q", 20, ["uses a process as a key"]),
+    ("p10_multi.py --all-sizes", 2, ["covers only consensus on one value"]),
+    ("p03_learner_with_invariant.py --all-sizes", 2, ["does not cover roles"]),
+    ("seven_buyers.py", 0, ["^proved: two", "in all 22 states"]),
+    ("flag.py --budget 8s --expect holds", 0, [r"^proved: .*\)$", "in all 3 states"]),
+    ("king.py --faults byzantine -n 4 -f 1", 10, ["^violated: ", r"\A(?s:(?!.*designed for))"]),
+    ("roles.py --require never~role~=~leadr", 20, ["no such word; did you mean leader"]),
+    ("roles.py --require never~p0:role~=~leader~then~role~=~follower", 0, ["^proved"]),
+]
+SLOW = [row[0] for row in REPORTED if row[0].startswith(("short_", "never_", "reachable_"))]
+
+
+@pytest.mark.parametrize(("command", "code", "patterns"), rows(REPORTED, slow=SLOW))
+def test_reported_cases(command, code, patterns):
+    done = quorate("check", *(word.replace("~", " ") for word in command.split()), cwd=CASES)
+    output = done.stdout + done.stderr
+    assert done.returncode == code, output
+    for pattern in patterns:
+        assert re.search(pattern, output, re.M), output
+
+
+def test_a_refusal_comes_before_any_search():
+    verdict = q.check(load(str(CASES / "p01_nack.py"), None), all_sizes=True, verbose=True)
+    assert verdict.outcome == "inconclusive"
+    assert "search" not in repr(verdict).partition("Jobs, with their work")[2]
+
+
+def test_a_theorem_that_runs_contradict_gets_no_certificate(tmp_path):
+    file = tmp_path / "certificate.json"
+    verdict = q.check(load(str(CASES / "parameter.py"), None), all_sizes=True, certificate=file)
+    assert verdict.violated == ["agreement"]
+    assert not file.exists()
+
+
+def test_the_advice_for_counting_oneself_is_not_that_for_a_dict(write):
+    text = (CASES / "paxos.py").read_text().replace("2, set()", "2, {self.me}")
+    assert "use self.broadcast" in " ".join(quorate("check", write(text), "--all-sizes").stdout.split())
+
+
+@pytest.mark.parametrize(
+    ("command", "status"),
+    [
+        ("raft-core -n 3 -f 2 --inputs -,-,- --crash p0@1ms --crash p1@2ms", "not-exercised"),
+        ("paxos --inputs 0,-,- --crash p0@0ms", "not-exercised"),
+        ("paxos --inputs 0,-,-", "tested"),
+        ("raft-core --crash p0@20ms --choices first --delay 5ms --slow 0", "outside-assumption"),
+        ("paxos-duel", "outside-assumption"),
+    ],
+)
+def test_the_status_of_termination_in_a_run(command, status):
+    verdict = json.loads(quorate("run", *command.split(), "--format", "json").stdout)
+    [line] = [line for line in verdict["requirements"] if line["name"] == "termination"]
+    assert line["status"] == status
+
+
+def test_a_proof_has_no_note_on_one_run():
+    assert "is caught" in quorate("run", "sm", "--traitor", "p0=equivocate").stdout
+    assert "is caught" not in quorate("check", "sm", "-n", "3", "-f", "1", "-v").stdout
+
+
+def test_a_proof_that_needs_an_assumption_fails_until_that_is_accepted(write):
+    text = (CASES.parent / "options" / "self_message.py").read_text()
+    done = quorate("check", write(text))
+    assert done.returncode == 20, done.stdout
+
+    [declaration] = re.findall(r"^  to accept   write (.*) in the class$", done.stdout, re.M)
+    accepted = re.sub(r"^    def ", f"    {declaration}\n\n    def ", text, count=1, flags=re.M)
+    assert quorate("check", write(accepted), "--expect", "holds").returncode == 0
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        "check raft --mutant forgets-vote --budget 1ms --expect holds",
+        "check flood-set --inputs 0,1,1 --require agreement,validity-all",
+        "run paxos --inputs 0,-,- --crash p0@0ms --require termination",
+    ],
+)
+def test_what_went_unchecked_gives_no_exit_code_0(command):
+    done = quorate(*command.split())
+    assert done.returncode == 20, done.stdout + done.stderr
