@@ -107,12 +107,12 @@ pub mod prelude {
     pub use quorate_derive::DataInQuorate as Data;
     pub use quorate_kernel::any::{Envelope, State};
     pub use quorate_kernel::{
-        Action, Assumption, Ballot, Bound, ByzantineContext, ByzantineView, Clocks, Composition, Context, Cost,
-        DefaultSearch, Description, Domain, Epoch, Faults, Group, Inbox, Inputs, Instant, Lemma,
-        LieSpace, Links, Message, Monitor, Notation, Observation, Observations, Outgoing,
-        Parameter, Part, Problem, Process, ProcessSet, ProofBounds, Protocol, Request, Requirement,
-        RequirementClass, Role, Round, Rounds, RunEnd, Setup, Stable, Stored, Term, TimeBound,
-        Timing, Value, View, Violation, mutants, rules,
+        Action, Assumption, Ballot, Bound, ByzantineContext, ByzantineView, Clocks, Composition,
+        Context, Cost, DefaultSearch, Description, Domain, Epoch, Faults, Group, Inbox, Inputs,
+        Instant, Lemma, LieSpace, Links, Message, Monitor, Notation, Observation, Observations,
+        Outgoing, Parameter, Part, Problem, Process, ProcessSet, ProofBounds, Protocol, Request,
+        Requirement, RequirementClass, Role, Round, Rounds, RunEnd, Setup, Stable, Stored, Term,
+        TimeBound, Timing, Value, View, Violation, mutants, rules,
     };
     pub use quorate_problems::{
         AtomicCommitment, Consensus, CoordinatedAttack, Generals, InteractiveConsistency,

@@ -26,8 +26,7 @@ use std::sync::Arc;
 use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload};
 use quorate_kernel::any::{AnyMessage, AnyProtocol, Instrumentation};
 use quorate_kernel::{
-    Faults, Observations as _, Process, Protocol as _, Setup, Timing, Value,
-    Violation,
+    Faults, Observations as _, Process, Protocol as _, Setup, Timing, Value, Violation,
 };
 use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, SystemModel};
 use quorate_simulator::{

@@ -144,7 +144,9 @@ impl<'e> Grounds<'_, 'e> {
                 None if self.asked.capabilities.lacks_source => {
                     (Status::NotExercised, "some source code is missing".into())
                 }
-                None if proof.evidence.theorem().is_some() && proof.covered.start.sizes.is_none() => {
+                None if proof.evidence.theorem().is_some()
+                    && proof.covered.start.sizes.is_none() =>
+                {
                     (Status::Proved, format!("by a theorem {}", proof.evidence.extent(required)))
                 }
                 None => (Status::Proved, proof.evidence.extent(required)),

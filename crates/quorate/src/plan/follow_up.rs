@@ -200,7 +200,8 @@ pub(super) fn settings(
         let Some(setting) = asked.try_with(question) else { continue };
 
         let is_whole = work_left > Work::ZERO;
-        let ledger = scheduler.ask("setting", &setting, if is_whole { answer } else { a_few_runs })?;
+        let ledger =
+            scheduler.ask("setting", &setting, if is_whole { answer } else { a_few_runs })?;
         work_left = work_left.without(ledger.work());
 
         if ledger.violation().is_some() {

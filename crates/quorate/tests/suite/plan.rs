@@ -69,12 +69,10 @@ fn verdicts_are_equal_with_one_thread_and_with_four() {
 #[test]
 fn the_proof_comes_right_after_the_first_sample() {
     // The budget only spares the later stages. On a busy machine it may end before the proof.
-    let mut verdicts = [1, 4, 60]
-        .into_iter()
-        .map(|seconds| {
-            let keys = "protocol = 'paxos'; n = 2; f = 0; no-theorem = true";
-            check(&format!("{keys}; budget = '{seconds}s'"))
-        });
+    let mut verdicts = [1, 4, 60].into_iter().map(|seconds| {
+        let keys = "protocol = 'paxos'; n = 2; f = 0; no-theorem = true";
+        check(&format!("{keys}; budget = '{seconds}s'"))
+    });
     let verdict = verdicts.find(|verdict| verdict.jobs.iter().any(|job| job.purpose == "proof"));
     let verdict = verdict.expect("the plan has a proof");
 

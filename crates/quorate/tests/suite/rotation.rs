@@ -242,7 +242,10 @@ fn chandra_toueg_terminates_and_the_verdict_states_the_condition() -> Result<()>
     let verdict = check_chandra_toueg(quorate_seeds::size("-n 2 -f 0", "-n 3 -f 1"))?;
     verdict.assert_proved();
     assert!(has_proof(&verdict), "{verdict}");
-    assert!(in_one_line(&verdict).contains("terminates if in the end some correct process"), "{verdict}");
+    assert!(
+        in_one_line(&verdict).contains("terminates if in the end some correct process"),
+        "{verdict}"
+    );
     assert!(in_one_line(&verdict).contains("waits until its receiver is in its round"));
     assert!(in_one_line(&verdict).contains("only for detector=any"), "{verdict}");
     Ok(())

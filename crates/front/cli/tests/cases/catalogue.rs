@@ -62,9 +62,9 @@ fn is_explained_and_runs(name: &str) {
     assert!(explained.code == 0 && suggests, "{explained:#?}");
     let run = quorate(&format!("run {name} --format json"));
     let json = run.json();
-    let failing = items(&json["requirements"]).iter().filter(|judged| {
-        judged["status"] != "tested" && judged["status"] != "not-exercised"
-    });
+    let failing = items(&json["requirements"])
+        .iter()
+        .filter(|judged| judged["status"] != "tested" && judged["status"] != "not-exercised");
     // Some default examples deliberately violate a requirement that is not claimed.
     assert!(failing.clone().all(|it| it["promised"] == false), "{run:#?}");
     assert_eq!(run.code == 0, failing.count() == 0, "{run:#?}");

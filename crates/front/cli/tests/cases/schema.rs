@@ -72,7 +72,12 @@ pub(crate) fn assert_verdict_shape(json: &Json, what: &str) {
     }
     assert!(json["seed"].is_u64() && json["reproduce"].is_string(), "{what}");
     for requirement in json["requirements"].as_array().expect("requirements are a list") {
-        assert_keys(requirement, &["name", "promised", "verdict", "status", "words", "sizes", "witness"], &[], what);
+        assert_keys(
+            requirement,
+            &["name", "promised", "verdict", "status", "words", "sizes", "witness"],
+            &[],
+            what,
+        );
         assert!(requirement["promised"].is_boolean(), "{what}: {requirement}");
         let violated = requirement["verdict"] == "violated";
         assert_eq!(violated, !requirement["witness"].is_null(), "{what}: {requirement}");

@@ -64,9 +64,11 @@ fn a_killed_host_ends_the_search_without_a_proof() {
 #[test]
 fn hosts_with_different_questions_do_not_search() {
     let at = temp_folder("hosts-different");
-    for mut host in
-        start(&at, "127.0.27.3", ["check paxos --no-theorem --max-timeouts 0", "check paxos --no-theorem --max-timeouts 1"])
-    {
+    for mut host in start(
+        &at,
+        "127.0.27.3",
+        ["check paxos --no-theorem --max-timeouts 0", "check paxos --no-theorem --max-timeouts 1"],
+    ) {
         assert_eq!(host.wait().expect("it ends").code(), Some(2));
     }
 }

@@ -40,7 +40,10 @@ fn a_run_that_the_budget_ends_has_not_tested_termination() {
 
 #[test]
 fn too_many_sets_of_crashes_are_not_blamed_on_the_memory() {
-    assert_stops("check flood-set -n 30 -f 10 --no-theorem --memory 1000G", "take a smaller -n or -f");
+    assert_stops(
+        "check flood-set -n 30 -f 10 --no-theorem --memory 1000G",
+        "take a smaller -n or -f",
+    );
 }
 
 #[test]

@@ -66,8 +66,7 @@ fn resumed_search_matches_an_uninterrupted_one() {
 fn signal_checkpoints_the_search() {
     use std::process::{Command, Stdio};
     let folder = temp_folder("kept-signal");
-    let question =
-        "check paxos --no-theorem -n 3 --set start=all --timing asynchronous --max-timeouts 2 --max-crashes 2";
+    let question = "check paxos --no-theorem -n 3 --set start=all --timing asynchronous --max-timeouts 2 --max-crashes 2";
     for (signal, bit) in [("INT", 1), ("TERM", 14)] {
         let path = folder.join(signal).display().to_string();
         let child = Command::new(env!("CARGO_BIN_EXE_quorate"))

@@ -113,7 +113,8 @@ fn certificates_are_verified() {
 
 #[test]
 fn the_question_of_an_outdated_certificate_is_answered_anew() {
-    for (name, claim) in [("ballots", "proved for all n > 2f and all ballots"), ("all-sizes", "proved for all n")]
+    for (name, claim) in
+        [("ballots", "proved for all n > 2f and all ballots"), ("all-sizes", "proved for all n")]
     {
         let output = run_args(&["prove", "verify", &stored(&format!("e10b095d/{name}.json"))]);
         assert_begins(&output, 0, claim);
@@ -154,7 +155,8 @@ fn a_later_version_is_named_whatever_else_the_file_has() {
 
 #[test]
 fn a_checkpoint_is_resumed_or_its_search_is_made_anew() {
-    let check = "check two-phase-commit -n 3 --max-timeouts 2 --max-crashes 2 --no-theorem --format json";
+    let check =
+        "check two-phase-commit -n 3 --max-timeouts 2 --max-crashes 2 --no-theorem --format json";
     let folder = temp_folder("checkpoints");
     let whole =
         quorate(&format!("{check} --checkpoint {}", folder.join("unused").display())).json();
