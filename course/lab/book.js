@@ -42,7 +42,7 @@ function filesOf({ name, number, title, question, names, run, scenes, proof, exe
     ]),
     exercises.length + experiments.length > 0 && "## Try it",
     exercises.map((it) => [named(call({ pose: { name: it } }).task.text, names), code(`quorate exercise ${it}`)]),
-    experiments.map((it) => [it.text, code(command(it.challenge.check))]),
+    experiments.map((it) => [it.text, code(command(runsOf(it)[0].check))]),
     homework && ["## Homework", homework],
   );
   return [[`${name}.md`, text], ...[...pictures].map((it) => it.reverse())];

@@ -23,11 +23,11 @@ unset QUORATE_LAB_WASM
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 static=
-known=(lint scenes page menus rules exercises layout course server slides)
+known=(lint scenes page questions menus rules exercises layout course server slides)
 if [[ "${1:-}" == --static ]]; then
     shift
     static=1
-    known=(scenes page exercises layout answers drawn sheets)
+    known=(scenes page questions exercises layout answers drawn sheets)
 fi
 (($#)) || set -- "${known[@]}"
 [[ -n "$static" ]] || known+=(firefox)

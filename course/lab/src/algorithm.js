@@ -6,10 +6,6 @@ import { button, element, fill, reason } from "./dom.js";
 import { entry, oneOf, openMenu, optional } from "./menu.js";
 import { Stopped } from "./program.js";
 import { key } from "./script.js";
-import { toneOf } from "./search.js";
-
-/** The time for a question whether something can happen, unless the page has bounded it. */
-const BUDGET = "10s";
 
 /** A longer field is a whole part of the protocol, and is not asked about. */
 const FIELD_MAX = 24;
@@ -17,43 +13,17 @@ const FIELD_MAX = 24;
 /** @param {Q.Question} question */
 const asksWhetherItCan = (question) => question.require?.[0]?.startsWith("never ") ?? false;
 
-/** The parts of a question that say who may fail, and how. */
-const FAULT_MODEL = /** @type {const} */ (["n", "f", "faults", "links", "max-flips", "lossy-disks"]);
-
 /** Joins names as in "a, b or c". @param {string[]} names */
 const oneOfThese = (names) => [names.slice(0, -1).join(", "), names.at(-1)].filter(Boolean).join(" or ");
 
-/** Returns the result of "Break it", and the rest of its sentence. @param {Q.Answer} answer @param {string[]} attacked */
-function attack({ outcome, requirements, scope, is_limited: isLimited, run }, attacked) {
-  const names = oneOfThese(requirements);
-  switch (outcome) {
-    case "violated": {
-      const violated = run?.timeline.requirements.filter((it) => requirements.includes(it.name)) ?? [];
-      const shown = violated.find((it) => it.verdict === "violated");
-      const excuse = shown?.excuse ? ", which is not promised here" : "";
-      return [
-        "It breaks:",
-        ` ${shown ? "the run below" : "a run"} violates ${shown?.name ?? requirements[0]}${excuse}.`,
-      ];
-    }
-    case "proved": {
-      const open = oneOfThese(attacked.filter((name) => !requirements.includes(name)));
-      const rest = open && ` For ${open} there is neither a counterexample nor a proof.`;
-      return [isLimited ? "Proved within bounds:" : "Proved:", ` no run violates ${names}, ${scope}.${rest}`];
-    }
-    case "no-violation":
-      return ["Not found:", ` no random run has violated ${names}, but that is no proof.`];
-    default:
-      return ["Not settled:", " the search has found neither a counterexample nor a proof."];
-  }
-}
-
-/** Returns the result of "Can this happen?", and the rest of its sentence. @param {Q.Answer} answer */
-function reachability(answer) {
-  if (answer.outcome === "violated") return ["Yes, it can:", " it happens in the run below."];
-  if (answer.outcome === "proved")
-    return [answer.is_limited ? "Not within these bounds:" : "No:", ` it happens in no run ${answer.scope}.`];
-  return ["Not settled:", " the search has found no such run, but that is no proof."];
+/**
+ * Returns true if a verdict shows whether a prediction was right. A proof with bounds or conditions leaves room for a
+ * counterexample beyond them, so it does not prove a student wrong.
+ * @param {Q.Answer} answer @param {string} guess
+ */
+function settles({ outcome, requirements, is_limited: isLimited }, guess) {
+  if (outcome === "violated") return true;
+  return requirements.every(({ status }) => status === "proved") && (guess === "proved" || !isLimited);
 }
 
 export class Algorithm {
@@ -72,7 +42,8 @@ export class Algorithm {
   #target = element("p", { class: "target" });
   /** @type {Map<string, { item: HTMLElement, who: HTMLElement }>} */ #rules = new Map();
   /** @type {HTMLInputElement[]} */ #guesses;
-  /** @type {Q.Question} The model of the page's own run, before the student changes anything. */ #firstCheck;
+  /** @type {Q.Question} The check of the page's own run, before the student changes anything. */ #firstCheck;
+  /** The prediction and the buttons, which wait while the run is being changed. */ #controls = element("fieldset");
   #shown = "";
   #lit = "";
 
@@ -84,35 +55,35 @@ export class Algorithm {
     const [{ asked, algorithm, check }] = player.runs;
     this.first = asked.question;
     this.#firstCheck = check;
-    const isReach = asksWhetherItCan(challenge?.check ?? this.first);
+    const isReach = asksWhetherItCan(this.first);
     this.#guesses = ["violated", "proved"].map((value) => element("input", { type: "radio", name: "guess", value }));
     const guesses = (isReach ? ["it can", "it cannot"] : ["it breaks", "it holds"]).map((words, at) =>
       element("label", {}, this.#guesses[at], words),
+    );
+    fill(
+      this.#controls,
+      element("p", { role: "radiogroup", "aria-label": "prediction" }, "I predict:", ...guesses),
+      element(
+        "p",
+        {},
+        button(isReach ? "Can this happen?" : "Break it", () => this.#breakIt(), { class: challenge ? "main" : "" }),
+        !content.recorded && button(isReach ? "Ask more…" : "Can this happen?", (press) => this.#ask(press)),
+      ),
     );
     const tools =
       !player.task &&
       // Slides without a program have only the answer to the question of their page.
       (!content.recorded || !!challenge) &&
-      element(
-        "div",
-        { class: "ask" },
-        !content.recorded && this.#sliders,
-        this.#target,
-        element("p", { role: "radiogroup", "aria-label": "prediction" }, "I predict:", ...guesses),
-        element(
-          "p",
-          {},
-          button(isReach ? "Can this happen?" : "Break it", () => this.#search(), { class: challenge ? "main" : "" }),
-          !content.recorded && button(isReach ? "Ask more…" : "Can this happen?", (press) => this.#ask(press)),
-        ),
-      );
+      element("div", { class: "ask" }, !content.recorded && this.#sliders, this.#target, this.#controls);
     fill(this.node, element("h2", { title: algorithm.source }, algorithm.name), this.#list, this.#unfold, tools);
     player.addEventListener("change", () => {
       status.clear();
+      this.#forgetGuess();
       this.#update();
       this.#pose();
       this.#fold();
     });
+    player.addEventListener("busy", () => this.#pose());
     player.addEventListener("frame", () => this.#light());
   }
 
@@ -292,7 +263,9 @@ export class Algorithm {
       what.figure.kind === "field" &&
       what.figure.label.some((it) => typeof it === "number") &&
       what.figure.label.join("").length <= FIELD_MAX &&
-      !/[ _]/.test(what.name)
+      !/[ _]/.test(what.name) &&
+      // This field is the bookkeeping of the tallies, and no variable of the rules.
+      what.name !== "voters"
         ? what.name
         : [],
     );
@@ -309,7 +282,7 @@ export class Algorithm {
       ...rules,
     ];
     /** @type {[string, string][]} */
-    const parts = conditions.map((it) => [it, it]);
+    const parts = conditions.map((condition) => [condition.replace(" has ", " contains the value "), condition]);
     if (hasLeader) parts.unshift(["it is the leader", "role = Leader"]);
     const part = (/** @type {string} */ label) => oneOf(label, parts);
     const who = oneOf("at", [
@@ -330,101 +303,72 @@ export class Algorithm {
 
   /** @param {string} condition */
   #reach(condition) {
+    this.#forgetGuess();
+    this.#answer({ ...this.#check, require: [`never ${condition}`] });
+  }
+
+  #forgetGuess() {
     for (const guess of this.#guesses) guess.checked = false;
-    this.#search([`never ${condition}`]);
   }
 
-  /** Returns the question of the page, if it suits the present rules. The bounds for one bug can hide another. */
-  get #posed() {
-    const [posed, { mutant }] = [this.challenge?.check, this.player.runs[0].check];
-    return posed && (asksWhetherItCan(posed) || !mutant || mutant === posed.mutant) ? posed : undefined;
-  }
-
-  /** Returns true if the answer to a question of the page would speak of the run on the screen. @param {Q.Question} posed */
-  #fits(posed) {
-    if (content.recorded) return true;
-    const { check } = this.player.runs[0];
-    // The inputs and bounds of a page were chosen for its own thresholds, and may hide the effect of others.
-    if (key(this.#with(posed).set) !== key(this.#with(posed, posed).set)) return false;
-    // Neither a single run nor the bounds for reaching one state say anything about other rules.
-    if ((posed.method === "run" || asksWhetherItCan(posed)) && check.mutant !== posed.mutant) return false;
-    // A proof without a traitor, for example, must not answer a student who has added one.
-    return FAULT_MODEL.every((part) => [this.#firstCheck[part], posed[part]].includes(check[part]));
-  }
-
-  /** Returns the requirements that the main button attacks. If there are none, it attacks all that are promised. */
-  get #attacked() {
-    const [{ check, algorithm }] = this.player.runs;
-    const isOfPage = !check.mutant || asksWhetherItCan(this.first);
-    return this.#posed?.require ?? (isOfPage ? this.first.require : undefined) ?? algorithm.attacks;
+  /**
+   * The question about all runs of what is on the screen. A counterexample names the one requirement that it was found
+   * for, so the requirements are those of the page's own run.
+   * @returns {Q.Question}
+   */
+  get #check() {
+    return { ...this.player.runs[0].check, require: this.first.require };
   }
 
   /** Says what the student is to predict. */
   #pose() {
-    const [attacked, [{ algorithm }]] = [this.#attacked, this.player.runs];
-    // With another bug, the question may name a requirement that the course has not yet reached.
-    // The picture must then say whether its run keeps that requirement.
-    const { taught, runs } = this.player;
-    if (runs[0].check.mutant !== this.first.mutant && taught)
-      this.player.taught = [...new Set([...taught, ...attacked])];
-
-    const target = attacked.length > 0 ? oneOfThese(attacked) : `any requirement of ${algorithm.name}`;
-    if (asksWhetherItCan({ ...this.first, require: attacked })) fill(this.#target, "Is there such a run?");
-    else fill(this.#target, "Can a run violate ", element("b", {}, target), "?");
+    const { n, f, protocol, require } = this.#check;
+    const target = element("b", {}, require ? oneOfThese(require) : `a requirement of ${protocol}`);
+    this.#controls.disabled = this.player.isBusy;
+    if (this.player.isBusy) fill(this.#target, "Making the changed run…");
+    else if (asksWhetherItCan(this.first)) fill(this.#target, `Is there such a run with n = ${n} and f = ${f}?`);
+    else fill(this.#target, `With n = ${n} and f = ${f}, can a run violate `, target, "?");
   }
 
-  /**
-   * Asks the question of the page with the present rules, or else lets the program choose one.
-   * @param {string[]} [reach] A question of the student's own, which the bounds of the page do not suit.
-   */
-  async #search(reach) {
-    await this.player.pending.catch(() => {});
-    const [{ check, timeline }] = this.player.runs;
-    const [ofPage, attacked] = reach ? [undefined, reach] : [this.#posed, this.#attacked];
-    const fitting = ofPage && this.#fits(ofPage) ? ofPage : undefined;
-    const require = attacked.length > 0 ? attacked : undefined;
-    const isReach = asksWhetherItCan({ ...check, require });
-    const question = fitting
-      ? { ...this.#with(fitting), require }
-      : { ...check, require, budget: isReach ? BUDGET : undefined };
-    const guess = this.#guesses.find((it) => it.checked)?.value;
-    const hasBugAndThreshold = this.#hasBugAndThreshold;
+  /** Asks the check of what is on the screen. If the run there is a counterexample already, it stays. */
+  #breakIt() {
+    const [check, [{ asked, timeline }]] = [this.#check, this.player.runs];
+    const isAsked = (/** @type {Q.Requirement} */ requirement) =>
+      check.require?.includes(requirement.name) ?? !requirement.asks_if_reachable;
+    const isBroken = timeline.requirements.some((judged) => judged.status === "violated" && isAsked(judged));
+    // Slides without a program know only the runs of the chapters, and their checks.
+    return this.#answer(isBroken && !content.recorded ? asked.question : check);
+  }
 
-    const answer = await (fitting || isReach ? this.status.call("ask", question) : this.status.call("break", question));
+  /** Shows the verdict of a question, with its counterexample and with what the student has predicted. @param {Q.Question} question */
+  async #answer(question) {
+    const guess = this.#guesses.find((radio) => radio.checked)?.value;
+    const answer = await this.status.call("ask", question);
     if (!answer) return;
-    const { outcome, run } = answer;
-    if (run && outcome === "violated") this.player.show(run);
 
-    const broken = timeline.requirements.find((it) => it.verdict === "violated" && !it.asks_if_reachable);
-    const isOverruled = broken && outcome !== "violated" && !isReach;
-    if (isOverruled && (attacked.length === 0 || attacked.includes(broken.name))) {
-      const words = `The run below violates ${broken.name}, which is beyond what this search has covered.`;
-      return this.status.answer("", answer, element("strong", {}, words));
-    }
+    const { outcome, run, known_bug: knownBug } = answer;
+    if (run && outcome === "violated" && question.method !== "run") this.player.show(run);
+    this.#forgetGuess();
 
-    const [result, sentence] = isReach ? reachability(answer) : attack(answer, attacked);
-    // A proof settles a prediction only if it covers all that the page has asked about.
-    const isCovered = isReach || attacked.every((name) => answer.requirements.includes(name));
-    const isSettled = outcome === "violated" || (outcome === "proved" && isCovered);
-    // The bounds of a search may have another group than the screen, for which the student may be right.
-    const [, n, f] = answer.scope.match(/\bn = (\d+) and f = (\d+)/)?.map(Number) ?? [];
-    const hasOtherSize = n !== timeline.n;
-    const hasOtherGroup = hasOtherSize || (outcome === "proved" ? f < Number(check.f) : f > Number(check.f));
-    const isGraded = isSettled && (!!fitting || !hasOtherGroup) && !hasBugAndThreshold;
-    const isPosed = key(question) === key(this.challenge?.check) && outcome === this.challenge?.verdict;
-    this.status.answer(
-      isOverruled || (isReach && outcome === "violated") ? "" : toneOf(outcome),
-      answer,
-      element("strong", {}, result),
-      sentence,
-      outcome === "proved" && hasOtherSize && ` The proof is for ${n} processes, not the ${timeline.n} below.`,
-      outcome === "violated" &&
-        hasOtherGroup &&
-        ` That run has n = ${n} and f = ${f}, where yours had n = ${timeline.n} and f = ${check.f}.`,
-      isOverruled && ` But the run below violates ${broken.name}, which was not the question.`,
-      isPosed && ` ${this.challenge?.reason}`,
-      isGraded && guess && element("mark", {}, guess === outcome ? "You were right" : "You predicted otherwise"),
-    );
-    for (const it of this.#guesses) it.checked = false;
+    const isOfPage = key(question) === key(this.#firstCheck);
+    const remarks = [
+      isOfPage && outcome === this.challenge?.verdict && ` ${this.challenge.reason}`,
+      !!guess &&
+        settles(answer, guess) &&
+        element("mark", {}, guess === outcome ? "You were right" : "You predicted otherwise"),
+      !!knownBug && !asksWhetherItCan(question) && !content.recorded && this.#offer(knownBug),
+    ];
+    if (outcome === "violated" && asksWhetherItCan(question)) this.status.reached(answer, ...remarks);
+    else this.status.verdict(answer, ...remarks);
+  }
+
+  /** Returns the button for a counterexample that is known from another question. @param {Q.Question} knownBug */
+  #offer(knownBug) {
+    const { n, f, require = [] } = knownBug;
+    return button(`Show a known run with n = ${n} and f = ${f} that violates ${oneOfThese(require)}`, async () => {
+      const answer = await this.status.call("ask", knownBug);
+      if (answer?.run && answer.outcome === "violated") this.player.show(answer.run);
+      if (answer) this.status.verdict(answer);
+    });
   }
 }

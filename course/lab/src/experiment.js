@@ -4,7 +4,6 @@ import { $, button, element, entitle, fill, reason } from "./dom.js";
 import { toHash } from "./link.js";
 import { Player } from "./player.js";
 import { program } from "./program.js";
-import { key } from "./script.js";
 import { Status } from "./search.js";
 import { stage } from "./stage.js";
 
@@ -23,8 +22,8 @@ function shortFields({ timeline, algorithm }) {
   return [...new Set(drawn.map((it) => it.name))].filter((it) => !long.has(it)).slice(0, 6);
 }
 
-/** @param {Q.Written} written @param {Status} status @param {(words: string[]) => void} open @param {Q.Question} [check] */
-function form({ question, options }, status, open, check) {
+/** @param {Q.Written} written @param {Status} status @param {(words: string[]) => void} open */
+function form({ question, options }, status, open) {
   const problems = [...new Set(content.protocols.map(([, problem]) => problem))];
   const names = content.protocols.map(([name]) => name);
   const option = (/** @type {string} */ name) => element("option", { selected: name === question.protocol }, name);
@@ -59,12 +58,10 @@ function form({ question, options }, status, open, check) {
       [protocol, ...own].filter((it) => it.value.trim()).map((it) => [it.id, it.value.trim()]),
     );
     try {
-      const typed = (await program.call("read", [{ ...keys, method }, rest.value])).question;
-      // A check of a shown run has the model of that run in place of its script.
-      const script = typed.script?.filter((it) => !question.script?.map(key).includes(key(it)));
-      const { faults, timing, links, "max-flips": flips, "lossy-disks": disks } = check ?? {};
-      const all = { faults, timing, links, "max-flips": flips, "lossy-disks": disks, ...typed, script };
-      open((await program.call("read", [check && method === "check" ? all : typed])).link);
+      const typed = await program.call("read", [{ ...keys, method }, rest.value]);
+      // A check is about all runs, so of a script it keeps only the kinds of faults.
+      const isCheck = typed.question.method === "check";
+      open((isCheck ? await program.call("unscripted", typed.question) : typed).link);
     } catch (error) {
       status.tell("bad", reason(error));
     }
@@ -91,12 +88,12 @@ export async function showExperiment(page, words, given, go) {
   // The program writes the names that a question gives into its verdict.
   const [status, head] = [new Status(written.question.names ? [] : names), element("div")];
   const link = (/** @type {string[]} */ all) => toHash(all, { names: names.join() });
-  const write = (/** @type {{ asked: Q.Written, check?: Q.Question }} */ { asked, check }) =>
+  const write = (/** @type {Q.Written} */ asked) =>
     fill(
       head,
-      form(asked, status, (all) => go(link(all)), check),
+      form(asked, status, (all) => go(link(all))),
     );
-  write({ asked: written });
+  write(written);
   const { protocol, n, f } = written.question;
   const title = `${written.question.title ?? [protocol, n && `n = ${n}`, f && `f = ${f}`].filter(Boolean).join(", ")}`;
   entitle(title);
@@ -111,9 +108,9 @@ export async function showExperiment(page, words, given, go) {
   if (answer?.run) {
     const player = new Player([answer.run], names, { show: shortFields(answer.run) });
     stage(page, player, status);
-    if (written.question.method === "run") write(answer.run);
+    if (written.question.method === "run") write(answer.run.asked);
     player.addEventListener("change", () => {
-      write(player.runs[0]);
+      write(player.runs[0].asked);
       entitle(player.summary, title);
       history.replaceState(null, "", link((player.runs[0].found_by ?? player.runs[0].asked).link));
     });

@@ -1,4 +1,5 @@
 // A run at one moment: a time in ticks, or a number of rounds. It may lie between two events.
+import { isViolated } from "./statuses.js";
 /** @import { Box } from "./svg.js" */
 import { LINE, centred, flow, moved, paragraph, tag, text } from "./svg.js";
 
@@ -151,8 +152,8 @@ export class Frame {
     this.requirements = isOver && !isGeneric ? run.requirements : [];
     /** Those that the protocol promises come first. */
     this.violated = this.requirements
-      .filter((it) => it.verdict === "violated")
-      .sort((a, b) => Number(!!a.excuse) - Number(!!b.excuse));
+      .filter(isViolated)
+      .sort((a, b) => Number(b.status === "violated") - Number(a.status === "violated"));
     /** Whether what is violated is only the claim that something never happens. */
     this.isReached = this.violated[0]?.asks_if_reachable ?? false;
     this.witnesses = this.violated[0]?.witnesses ?? [];

@@ -4,6 +4,7 @@ import { Frame, TICKS_PER_MS, moments } from "./frame.js";
 import { ring } from "./ring.js";
 import { row } from "./row.js";
 import { columns, spaceTime } from "./space-time.js";
+import { byStatus } from "./statuses.js";
 import { fileStyle } from "./style.js";
 import { LINE, centred, flow, framed, moved, paragraph, path, root, stack, tag, target, text } from "./svg.js";
 
@@ -25,36 +26,32 @@ import { LINE, centred, flow, framed, moved, paragraph, path, root, stack, tag, 
 /** Below this width the ring is above the rows, and a diagram is scaled down. */
 const [WIDE, DIAGRAM_MIN] = [760, 520];
 
-/** Says what is broken, or else what holds. @param {Frame} frame @param {number} width @param {Options} options */
+/** Says what is broken, or else the status of each requirement. @param {Frame} frame @param {number} width @param {Options} options */
 function verdict(frame, width, { taught, isTold }) {
-  const known = (/** @type {Q.Requirement[]} */ all) =>
-    all.map((it) => it.name).filter((name) => taught?.includes(name) ?? true);
+  const isTaught = (/** @type {Q.Requirement} */ { name }) => taught?.includes(name) ?? true;
+  const bar = (/** @type {string} */ words, /** @type {string} */ type, /** @type {string} */ style) =>
+    framed({ ...paragraph(frame.named(words), width - 28, type), width: width - 24 }, style, 12, 4);
+
   const [first, ...others] = frame.violated;
-  const open = frame.requirements.filter((it) => it.verdict !== "holds");
-  const excused = first ?? open.find((it) => it.excuse);
-  if (excused?.excuse && !isTold && !frame.isReached) {
-    const outcome = first ? `is violated: ${first.because}` : "is still open when the run ends";
-    const words = `Not promised here: ${excused.name} ${outcome}. ${excused.excuse}`;
-    return framed({ ...paragraph(frame.named(words), width - 28, "bold"), width: width - 24 }, "lit excused", 12, 4);
-  }
+  if (frame.isReached) return bar(`This run shows what was asked: ${first.event}.`, "bold", "lit reached");
   if (first) {
-    const more = known(others);
-    const also = more.length > 0 ? ` Also violated: ${more.join(", ")}.` : "";
-    const words = frame.isReached
-      ? `It has happened: ${first.event}.`
-      : `✗ ${first.name} is violated: ${first.because}.${also}`;
-    const box = paragraph(frame.named(words), width - 28, frame.isReached ? "bold" : "ground bold");
-    return framed({ ...box, width: width - 24 }, frame.isReached ? "lit reached" : "bad violation", 12, 4);
+    const sentence = `${first.name} is ${first.words}: ${first.because}.`;
+    // A scene or an exercise that is about this violation gives its own reason.
+    if (first.status === "outside-assumption" && !isTold)
+      return bar([sentence, first.reason].filter(Boolean).join(" "), "bold", "lit excused");
+    const more = byStatus(others.filter(isTaught)).map((group) => ` Also ${group.text}.`);
+    return bar(`✗ ${sentence}${more.join("")}`, "ground bold", "bad violation");
   }
-  // A scene that ends with blocked processes says so itself, and "too early" would seem to contradict it.
-  if (open.length > 0)
-    return (
-      !isTold && paragraph(`The run ends too early to judge ${known(open).join(", ") || "everything"}.`, width, "quiet")
-    );
-  const holding = known(frame.requirements);
-  const names = holding.length > 5 ? `all ${frame.requirements.length} requirements` : holding.join(", ");
-  const words = names ? `✓ This run keeps ${names}.` : "✓ This run keeps all that this page checks.";
-  return frame.requirements.length > 0 && framed(paragraph(words, width - 4, "good"), "ground", 2);
+
+  // That something has not happened in one run is no answer to whether it can.
+  const listed = frame.requirements.filter((requirement) => isTaught(requirement) && !requirement.asks_if_reachable);
+  // A scene that ends with blocked processes says so itself, and "open" would seem to contradict it.
+  if (isTold && frame.requirements.some(({ status }) => status === "open")) return undefined;
+  const parts = byStatus(listed).map(({ isKept, members, text }) => {
+    const reasons = new Set(members.flatMap(({ reason }) => reason ?? []));
+    return paragraph(frame.named([`${text}.`, ...reasons].join(" ")), width - 4, isKept ? "good" : "quiet");
+  });
+  return parts.length > 0 && framed(flow(parts, 16, width - 4, 0), "ground", 2);
 }
 
 /** Says which values are chosen, and since when. No process need know that. @param {Frame} frame @param {number} width */

@@ -46,11 +46,20 @@ function lostEvents({ question, events }, wanted, ran) {
 const unopened = (press) => (/** @type {unknown} */ error) =>
   error instanceof Stopped || openMenu(press, "No answer", element("p", { role: "alert" }, reason(error)));
 
-/** It emits "frame" after each drawing, "change" when it has another run, and "share" if its link is wanted. */
+/** Lists the size and the parameters of a run, except for the thresholds, which have sliders. @param {Q.Run} run */
+function settingsOf({ asked: { question }, algorithm }) {
+  const parameters = Object.entries(question.set ?? {}).filter(([name]) => !algorithm.thresholds.includes(name));
+  return [["n", question.n], ["f", question.f], ...parameters].map(([name, value]) => `${name} = ${value}`);
+}
+
+/**
+ * It emits "frame" after each drawing, "busy" when it begins or ends to wait for a changed run, "change" when it has
+ * another run, and "share" if its link is wanted.
+ */
 export class Player extends EventTarget {
   /** @type {Q.Run[][]} The runs before each change. */ history = [];
   /** @type {Frame[]} */ frames = [];
-  /** @type {Promise<unknown>} It is settled once the last change is shown. */ pending = Promise.resolve();
+  /** The number of changed runs that the program has still to make. */ #awaited = 0;
   /** @type {WeakMap<Q.Run, string[]>} The faults that had to go, to make room for the change that led to a run. */
   #replaced = new WeakMap();
   /** @type {number[]} */ #moments = [];
@@ -69,7 +78,7 @@ export class Player extends EventTarget {
     input: () => this.seek(this.#slider.valueAsNumber),
   });
   /** @type {string[] | undefined} The requirements that the reader knows. By default, all. */ taught;
-  #widened = element("p", { class: "widened", role: "note" });
+  #note = element("p", { class: "note", role: "note" });
   #clock = element("span", { class: "clock" });
   #play = button("Play", () => this.toggle(), { class: "play" });
   #undo = button("Undo", () => this.#load(this.history.pop() ?? this.runs, Infinity));
@@ -115,7 +124,7 @@ export class Player extends EventTarget {
     this.node = element(
       "div",
       { class: "player" },
-      this.#widened,
+      this.#note,
       element("div", { class: "views" }, ...this.views),
       controls,
     );
@@ -141,10 +150,23 @@ export class Player extends EventTarget {
     // A run that a search has found is judged only by what was searched for. Its changes are not.
     const { require } = (this.history[0] ?? before)[index].asked.question;
     const asked = { ...question, require };
-    const run = await (this.pending = widens ? program.call("change", asked) : runOf(asked));
+    this.#await(1);
+    const run = await (widens ? program.call("change", asked) : runOf(asked)).finally(() => this.#await(-1));
     if (widens) this.#replaced.set(run, lostEvents(before[index].asked, question, run.asked.question));
     if (before !== this.runs) throw new Stopped("the run has changed meanwhile");
     this.show(run, index, fork(before[index].timeline, run.timeline));
+  }
+
+  /** Whether the run on the screen is about to be replaced. */
+  get isBusy() {
+    return this.#awaited > 0;
+  }
+
+  /** @param {number} more */
+  #await(more) {
+    this.#awaited += more;
+    this.node.classList.toggle("busy", this.isBusy);
+    this.dispatchEvent(new Event("busy"));
   }
 
   /** @param {Q.Run} run */
@@ -201,30 +223,25 @@ export class Player extends EventTarget {
     this.#slider.max = `${this.#moments.length - 1}`;
     this.#undo.disabled = this.history.length === 0;
     this.node.closest("#page")?.classList.toggle("changed", this.history.length > 0);
-    fill(this.#widened, named(runs.flatMap((run, index) => this.#widening(run, index)).join(" "), this.names));
+    fill(this.#note, named(runs.flatMap((run, index) => this.#sideEffects(run, index)).join(" "), this.names));
     this.dispatchEvent(new Event("change"));
     if (matchMedia("(prefers-reduced-motion: reduce)").matches) this.seek(this.#goal);
     else this.#animate(this.#moments.findLastIndex((it) => it <= from));
   }
 
-  /** Says how the model of a run differs from that of the page. @param {Q.Run} run @param {number} index */
-  #widening(run, index) {
-    const [first, { n, f }] = [(this.history[0] ?? this.runs)[index].asked.question, run.asked.question];
+  /** Says what has changed although the student has not asked for it. @param {Q.Run} run @param {number} index */
+  #sideEffects(run, index) {
+    const sentences = [];
+
+    const [now, before] = [run, (this.history[0] ?? this.runs)[index]].map(settingsOf);
+    const gained = now.filter((setting) => !before.includes(setting)).join(", ");
+    const lost = before.filter((setting) => !now.includes(setting)).join(", ");
+    if (gained) sentences.push(`This run has ${gained}${lost && `, where the page has ${lost}`}.`);
+
     const replaced = this.#replaced.get(run) ?? [];
-    const isSilent = (/** @type {Q.Event} */ it) =>
-      typeof it === "object" && "crash" in it && run.timeline.traitors.includes(it.crash.process);
-    const { name, broken_bound: bound } = run.algorithm;
-    const isNewlyBroken = bound && !(this.history[0] ?? this.runs)[index].algorithm.broken_bound;
-    return [
-      n !== first.n && `This run has n = ${n} and f = ${f}, where the page has n = ${first.n} and f = ${first.f}.`,
-      n === first.n &&
-        Number(f) > Number(first.f) &&
-        `f is now ${f}, and was ${first.f}. Rounds and thresholds can change with it.`,
-      isNewlyBroken && `${name} needs ${bound}, which no longer holds.`,
-      replaced.length > 0 &&
-        `Your change takes the place of the ${replaced.length > 1 ? `${replaced.length} earlier faults` : `earlier fault (${replaced[0]})`}.`,
-      run.asked.question.script?.some(isSilent) && "With a traitor, a crash counts as a traitor that falls silent.",
-    ].filter(Boolean);
+    const faults = replaced.length > 1 ? `${replaced.length} earlier faults` : `earlier fault (${replaced[0]})`;
+    if (replaced.length > 0) sentences.push(`Your change takes the place of the ${faults}.`);
+    return sentences;
   }
 
   /** @param {number} from */

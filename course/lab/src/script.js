@@ -196,7 +196,7 @@ export const KINDS = {
         if (at !== choices.at(-1)?.at) return [];
         return options === 2
           ? first(`its coin shows ${1 - chosen}`, [], () => make(1 - chosen))
-          : offer(`draws another of ${options} numbers`, [number("number", chosen)], make);
+          : offer("its random choice has another result", [number(`from 0 to ${options - 1}`, chosen)], make);
       }),
   },
   request: {
@@ -270,9 +270,11 @@ export const KINDS = {
   faulty: { inRounds: true, process: (_, process) => [offer("counts as faulty", [], () => ({ faulty: { process } }))] },
   twin: {
     process: (at, process) => [
-      offer("has a twin", [optional("with an input", oneOf("value", at.values))], (input) => ({
-        twin: { process, input },
-      })),
+      offer(
+        "is a traitor that acts as two copies",
+        [optional("the second has an input", oneOf("value", at.values))],
+        (input) => ({ twin: { process, input } }),
+      ),
     ],
   },
   "clock-step": {

@@ -3,9 +3,10 @@
 import { button, element, fill, reason } from "./dom.js";
 import { named } from "./frame.js";
 import { Stopped, searcher } from "./program.js";
+import { byStatus } from "./statuses.js";
 
 /** @param {string} outcome */
-export const toneOf = (outcome) => (outcome === "proved" ? "good" : outcome === "violated" ? "bad" : "");
+const toneOf = (outcome) => (outcome === "proved" ? "good" : outcome === "violated" ? "bad" : "");
 
 /** The line in which a search shows its progress, and then its result. */
 export class Status {
@@ -51,19 +52,34 @@ export class Status {
   }
 
   /**
-   * Shows a sentence or two about a verdict, and folds the verdict itself away.
-   * @param {"good" | "bad" | ""} tone @param {Q.Answer} answer @param {Child[]} sentences
+   * Shows a verdict in the program's words: its first line, the status of each requirement, and the lines that say
+   * what it covers. The rest is folded away.
+   * @param {Q.Answer} answer @param {Child[]} remarks What the page adds to the first line.
    */
-  answer(tone, { outcome, headline, details }, ...sentences) {
-    const words = named([outcome + headline, ...details].join("\n"), this.names);
-    this.tell(tone, ...sentences, " ", element("details", {}, element("summary", {}, "Details"), words));
+  verdict(answer, ...remarks) {
+    const { outcome, headline, requirements, lines } = answer;
+    // A counterexample ends the search, so nothing is known of the other requirements.
+    const statuses = outcome === "violated" ? [] : byStatus(requirements).map(({ text }) => text);
+    const covered = [statuses.join("; "), ...lines].filter(Boolean);
+    this.tell(
+      toneOf(outcome),
+      element("strong", {}, named(outcome + headline, this.names)),
+      ...remarks,
+      " ",
+      covered.length > 0 && `\n${covered.join("\n")} `,
+      this.#details(answer),
+    );
   }
 
-  /** Shows the verdict of a question that the reader has typed. @param {Q.Answer} answer */
-  verdict(answer) {
-    const { outcome, headline, scope } = answer;
-    // What a proof covers must be in sight.
-    const covered = outcome === "proved" && `. It covers the runs ${scope}.`;
-    this.answer(toneOf(outcome), answer, outcome + headline, covered);
+  /** Shows that a run has been found in which something happens. That is no error. @param {Q.Answer} answer @param {Child[]} remarks */
+  reached(answer, ...remarks) {
+    const yes = element("strong", {}, "Yes, it can:");
+    this.tell("", yes, " it happens in the run below.", ...remarks, " ", this.#details(answer));
+  }
+
+  /** @param {Q.Answer} answer */
+  #details({ outcome, headline, details }) {
+    const words = named([outcome + headline, ...details].join("\n"), this.names);
+    return element("details", {}, element("summary", {}, "Details"), words);
   }
 }

@@ -54,7 +54,7 @@ test("the rules that a scene names exist, and in a story one of them has fired",
 });
 
 test("each question of a page names the requirement that it attacks", () => {
-  for (const { challenge, text } of scenes.filter((it) => it.challenge)) assert.ok(challenge.check.require, text);
+  for (const { run, text } of scenes.filter((it) => it.challenge)) assert.ok(run.require, text);
 });
 
 test("a requirement is named by the scene that teaches it", () => {

@@ -51,6 +51,6 @@ test("a rule is switched off, and the checker breaks the protocol", async () => 
   await click("#menu button::-p-text(Switch it off)");
   await until(".rules", "Switched off");
   await click("button::-p-text(Break it)");
-  await until(".status", "It breaks.");
+  await until(".status", "violated");
   assert.deepEqual(errors, []);
 });

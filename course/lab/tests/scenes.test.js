@@ -68,16 +68,17 @@ for (const { hash, scene, chapter } of sample(shard(pages), 10)) {
     assert.deepEqual(changed, question);
     assert.notDeepEqual(after, before);
     if (!scene.challenge) return;
+    // The reason of a page is about its own check, and a flipped bit has widened that.
+    await click("Undo");
     const { verdict, reason } = scene.challenge;
     await page.locator(`[name=guess][value=${verdict}]`).click();
     await page.locator(".ask .main").click();
     await until(".status", /You (were|predicted)|No answer|Nothing was/);
     const status = await text(".status");
-    assert.ok(status.includes(`${reason}You were right Details${verdict}`), status);
+    assert.ok(status.includes(`${reason}You were right`) && status.includes(`Details${verdict}`), status);
     assert.equal(
       await page.locator(".view :is(.violation, .excused, .reached)").count(),
       Number(verdict === "violated"),
     );
-    await click("Undo");
   });
 }

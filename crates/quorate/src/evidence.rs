@@ -31,7 +31,7 @@ use crate::experiment::{Experiment, Required};
 use crate::note::Note;
 use crate::phrase::count;
 use crate::question::Question;
-use crate::run::{Run, Monitored};
+use crate::run::{Monitored, Run};
 use crate::scope::Scope;
 use crate::statistics::Statistics;
 use crate::work::Work;

@@ -1,11 +1,12 @@
-//! Says why a protocol is not to blame for a requirement that fails in a run.
+//! Says why a run does not keep a requirement, if the protocol is not to blame.
 //!
-//! A reason must be true of that run: that a crash is allowed excuses nothing if nobody crashes.
+//! Whether it is to blame is the library's [`Status`]. This module only adds the reason, which must
+//! be true of that run: that a crash is allowed excuses nothing if nobody crashes.
 
 use quorate::Verdict;
 use quorate::experiment::Required;
 use quorate::script::Event;
-use quorate::verdict::Note;
+use quorate::verdict::{Judgment, Note, Status};
 use quorate_kernel::{Claim, Group, Links, Timing};
 use quorate_trace::{EventKind, Fault, LossCause, Trace};
 
@@ -28,22 +29,36 @@ fn reads_forgetful_disk(trace: &Trace) -> bool {
     false
 }
 
+/// Returns the reason for the status of a requirement in the run of a verdict, as a sentence.
+pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, judgment: &Judgment) -> Option<String> {
+    let required = &judgment.required;
+    let no_proposer = verdict.notes.iter().find(|note| matches!(note, Note::NoProposer));
+    let no_proposer = no_proposer.filter(|_| required.class.is_liveness()).map(Note::to_string);
+
+    match judgment.status {
+        Status::OutsideAssumption | Status::Open => {
+            no_proposer.or_else(|| broken_assumptions(verdict, trace, required))
+        }
+        Status::NotExercised => no_proposer,
+        Status::Violated | Status::Tested | Status::Proved => None,
+    }
+}
+
 /// Returns the assumptions of the protocol that the run of a verdict breaks, as a sentence.
-pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> Option<String> {
+fn broken_assumptions(verdict: &Verdict, trace: &Trace, required: &Required) -> Option<String> {
     let subject = verdict.subject();
     let (name, group) = (subject.descriptor.name, subject.group);
     let is_about = |claim: &&Claim| claim.requirement == required.name && claim.is_promise();
     let claims = Vec::from_iter(subject.descriptor.claims.iter().filter(is_about));
     let no_claim = |covers: &dyn Fn(&Claim) -> bool| !claims.iter().any(|claim| covers(claim));
-    let happens = |is_it: fn(&EventKind) -> bool| trace.events.iter().any(|one| is_it(&one.kind));
+    let happens =
+        |is_it: fn(&EventKind) -> bool| trace.events.iter().any(|event| is_it(&event.kind));
     let note = |is_it: fn(&Note) -> bool| verdict.notes.iter().find(|note| is_it(note));
-    let has_failure = trace.header.faulty.iter().any(|one| one.kind != Fault::Flip);
+    let has_failure = trace.header.faulty.iter().any(|faulty| faulty.kind != Fault::Flip);
     let is_lossy = subject.model().is_some_and(|model| model.links == Links::Lossy)
         && happens(is_fault_of_a_link);
     let is_untimely = note(|note| matches!(note, Note::BreaksSynchrony)).is_some();
     let timing = if is_untimely { Timing::Partial } else { subject.timing() };
-    let lacks_input = note(|note| matches!(note, Note::NoProposer | Note::NoInput(_)))
-        .filter(|_| required.class.is_liveness());
     let tolerates_one = |claim: &Claim| (claim.within.admits)(Group { n: u16::MAX, f: 1 });
     let timely = match no_claim(&|claim| claim.timing == Timing::Partial) {
         true => "all delays have a known bound",
@@ -63,11 +78,16 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
         (no_claim(&|claim| claim.timing >= timing), timely),
         (restarts && no_claim(&|claim| claim.restarts), "no process restarts"),
         (subject.flips > 0, "no bit flips"),
-        (is_scripted && required.class.is_liveness(), "its random choices are left to chance"),
+        (
+            is_scripted && required.class.is_liveness(),
+            "waits and coins are random, and not scripted",
+        ),
         (reads_forgetful_disk(trace), "a disk keeps what was written"),
     ];
-    let broken = Vec::from_iter(assumptions.iter().filter(|it| it.0).map(|it| it.1));
-    let assumes = |what: &str| Some(format!("For this, {name} assumes that {what}."));
+    let broken = Vec::from_iter(
+        assumptions.iter().filter_map(|(is_broken, what)| is_broken.then_some(*what)),
+    );
+    let assumes = |what: &str| Some(format!("{name} assumes that {what}."));
     let is_outside_bound = no_claim(&|claim| (claim.within.admits)(group));
     let needs_bound = || {
         let bound = claims[0].within.text;
@@ -77,8 +97,6 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
         None
     } else if claims.is_empty() {
         (!verdict.is_promised(required)).then(|| format!("{name} never claims it."))
-    } else if let Some(note @ Note::NoProposer) = lacks_input {
-        Some(note.to_string())
     } else if has_failure && no_claim(&tolerates_one) {
         assumes("no process fails")
     } else if has_failure && no_claim(&|claim| claim.faults >= subject.faults) {
@@ -87,8 +105,6 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
         needs_bound()
     } else if !broken.is_empty() {
         assumes(&broken.join(", and that "))
-    } else if let Some(note) = lacks_input {
-        Some(note.to_string())
     } else if is_outside_bound {
         // Thresholds depend on f, so too large an f can break a run in which nobody fails.
         needs_bound()

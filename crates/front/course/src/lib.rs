@@ -3,6 +3,7 @@
 //!
 //! Its files hold each [`Question`](quorate::Question) as a table with the keys of a scenario.
 
+mod all_runs;
 pub mod chapter;
 pub mod errata;
 mod excuse;

@@ -1,14 +1,12 @@
 //! A scene of a lesson: a run up to some moment, a few sentences, and the facts that they state.
 
-use std::collections::BTreeMap;
-
-use quorate::experiment::Required;
-use quorate::verdict::Note;
-use quorate::{Catalogue, Error, Method, Question, Result, Verdict};
+use quorate::verdict::{Judgment, Note, Status};
+use quorate::{Catalogue, Error, Experiment, Method, Question, Result, Verdict};
 use quorate_trace::text::TICKS_PER_MS;
 use quorate_trace::{Event, EventKind, Outcome, Trace, UnsentCause};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Serialize, Serializer};
 
+use crate::all_runs::all_runs;
 use crate::excuse::excuse;
 use crate::graph::Graph;
 use crate::input;
@@ -18,8 +16,33 @@ use crate::input;
 pub(crate) struct Recorded {
     pub(crate) question: Question,
     pub(crate) trace: Trace,
-    /// The requirements that the protocol does not promise in this run, each with the reason.
-    pub(crate) excuses: BTreeMap<&'static str, String>,
+    pub(crate) requirements: Vec<Judged>,
+}
+
+/// What the library says of a requirement.
+#[derive(Clone, Debug, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct Judged {
+    pub(crate) name: &'static str,
+    #[serde(serialize_with = "name_of_status")]
+    #[cfg_attr(test, ts(type = "Status"))]
+    pub(crate) status: Status,
+    /// The library's words for that status.
+    pub(crate) words: &'static str,
+    /// Why a run neither keeps the requirement nor breaks a promise, in sentences.
+    pub(crate) reason: Option<String>,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn name_of_status<S: Serializer>(status: &Status, to: S) -> Result<S::Ok, S::Error> {
+    to.serialize_str(status.name())
+}
+
+impl Judged {
+    pub(crate) fn new(verdict: &Verdict, judgment: &Judgment) -> Self {
+        let (name, status) = (judgment.required.name, judgment.status);
+        Self { name, status, words: verdict.words(judgment), reason: None }
+    }
 }
 
 impl Recorded {
@@ -35,10 +58,12 @@ impl Recorded {
         let trace = run.trace.clone().ok_or_else(|| Error::question(Note::TooLong))?;
         let is_given = verdict.asked.question.method == Method::Run;
         let question = if is_given { verdict.asked.explicit() } else { run.question()? };
-        let excuse =
-            |required: &Required| Some((required.name, excuse(verdict, &trace, required)?));
-        let excuses = verdict.requirements.iter().filter_map(|one| excuse(&one.required)).collect();
-        Ok(Some(Self { question, trace, excuses }))
+        let judged = |judgment| Judged {
+            reason: excuse(verdict, &trace, judgment),
+            ..Judged::new(verdict, judgment)
+        };
+        let requirements = verdict.requirements.iter().map(judged).collect();
+        Ok(Some(Self { question, trace, requirements }))
     }
 }
 
@@ -107,13 +132,12 @@ pub(crate) enum View {
     Tree(u16),
 }
 
-/// A question about all runs, which the checker answers after the student has.
+/// The answer to a scene's [check](Scene::check), which the student is to predict. The scene's run
+/// names the requirement that its text asks about.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 #[serde(deny_unknown_fields)]
 pub struct Challenge {
-    /// The question.
-    pub check: Question,
     /// The first word of its verdict.
     pub verdict: String,
     /// Why that is so.
@@ -121,17 +145,32 @@ pub struct Challenge {
 }
 
 impl Scene {
+    /// Returns the question about all runs of the model of the scene's run, if it has one.
+    ///
+    /// # Errors
+    /// If the run is invalid.
+    pub fn check(&self, catalogue: &Catalogue) -> Result<Option<Question>> {
+        let Some(run) = &self.run else { return Ok(None) };
+        Ok(Some(all_runs(&Experiment::new(catalogue, run)?)))
+    }
+
     /// Returns the one or two runs up to the scene's moment, with these names for the processes.
     ///
     /// # Errors
     /// If a run is invalid.
     pub fn named_traces(&self, catalogue: &Catalogue, names: &[String]) -> Result<Vec<Trace>> {
-        let trace = |question: &Question| {
+        Ok(self.runs(catalogue, names)?.into_iter().map(|run| run.trace).collect())
+    }
+
+    /// Returns those runs with what the library says of them.
+    pub(crate) fn runs(&self, catalogue: &Catalogue, names: &[String]) -> Result<Vec<Recorded>> {
+        let record = |question: &Question| {
             let mut question = question.clone();
             question.labels.names = names.into();
-            Ok(truncate(Recorded::new(catalogue, &question)?.trace, self.at))
+            let run = Recorded::new(catalogue, &question)?;
+            Ok(Recorded { trace: truncate(run.trace, self.at), ..run })
         };
-        self.run.iter().chain(&self.beside).map(trace).collect()
+        self.run.iter().chain(&self.beside).map(record).collect()
     }
 
     /// Returns the scene's runs as its facts speak of them, in which processes have their ids.

@@ -10,6 +10,8 @@ use quorate_trace::drawing::{Figure, Label, Span};
 use quorate_trace::{Event, EventKind, Fault, Outcome, RequirementVerdict, Trace};
 use serde::Serialize;
 
+use crate::scene::{Judged, Recorded};
+
 /// The most events that are drawn.
 const EVENTS_MAX: usize = 10_000;
 /// A run with more events than this is drawn only as far as its violation needs.
@@ -142,26 +144,25 @@ pub(crate) enum What {
 #[derive(Debug, Serialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Requirement {
-    name: String,
-    verdict: String,
+    #[serde(flatten)]
+    judged: Judged,
     /// Whether the requirement asks if something can happen, so that a violation is no error.
     asks_if_reachable: bool,
     /// What such a requirement asks about, in words.
     event: Option<String>,
     because: String,
     witnesses: Vec<u16>,
-    /// Why the protocol does not promise the requirement in this run, if it does not.
-    excuse: Option<String>,
 }
 
 /// Says what a condition asks about. The user's `never 2: rule 3` is `at 2 processes, rule 3`.
 fn event_in_words(condition: &str) -> String {
     let event = condition.strip_prefix(NEVER).unwrap_or(condition);
+    let event = event.replace(" has ", " contains the value ");
 
     // Each clause is about processes of its own, so one clause's number must not seem to cover all.
     let has_number = event.split(" and ").any(|clause| numbered(clause).is_some());
     if !has_number {
-        return event.into();
+        return event;
     }
     let clauses = event.split(" and ").map(|clause| match numbered(clause) {
         Some((count, rest)) => format!("at {count} processes, {rest}"),
@@ -178,7 +179,8 @@ fn numbered(clause: &str) -> Option<(u16, &str)> {
 
 impl Timeline {
     /// Lays out a run that this program has recorded.
-    pub(crate) fn new(Trace { header, events, footer }: &Trace) -> Self {
+    pub(crate) fn new(run: &Recorded) -> Self {
+        let Trace { header, events, footer } = &run.trace;
         let is_long = header.time.is_some() && events.len() > LONG_RUN_EVENTS;
         let violated = footer.requirements.iter().find(|one| one.verdict == Outcome::Violated);
         let telling = violated.filter(|_| is_long).and_then(|one| telling_events(events, one));
@@ -192,14 +194,19 @@ impl Timeline {
                 .map(|faulty| faulty.process)
                 .collect()
         };
-        let requirements = footer.requirements.iter().cloned().map(|required| Requirement {
-            event: required.asks_if_reachable.then(|| event_in_words(&required.name)),
-            name: required.name,
-            verdict: required.verdict.word().into(),
-            asks_if_reachable: required.asks_if_reachable,
-            because: required.because,
-            witnesses: required.witnesses,
-            excuse: None,
+        // A trace that is cut off has no verdicts, and then none is drawn.
+        let requirements = footer.requirements.iter().filter_map(|required| {
+            Some(Requirement {
+                judged: run
+                    .requirements
+                    .iter()
+                    .find(|judged| judged.name == required.name)?
+                    .clone(),
+                asks_if_reachable: required.asks_if_reachable,
+                event: required.asks_if_reachable.then(|| event_in_words(&required.name)),
+                because: required.because.clone(),
+                witnesses: required.witnesses.clone(),
+            })
         });
         Self {
             n: header.n,
@@ -215,14 +222,6 @@ impl Timeline {
             chosen: chosen(events, header.n, &faulty(&[Fault::Traitor])),
             requirements: requirements.collect(),
         }
-    }
-
-    /// Adds the reasons why some requirements are not promised.
-    pub(crate) fn with_excuses(mut self, excuses: &BTreeMap<&str, String>) -> Self {
-        for required in &mut self.requirements {
-            required.excuse = excuses.get(required.name.as_str()).cloned();
-        }
-        self
     }
 
     /// Draws a process as crashed if that is all that `script` makes it do. In rounds with a
@@ -248,11 +247,6 @@ impl Timeline {
             self.changes.insert(place, Change { at, process, what: What::Crash });
         }
         self
-    }
-
-    /// Returns true if the protocol does not promise the requirement `name` in this run.
-    pub(crate) fn excuses(&self, name: &str) -> bool {
-        self.requirements.iter().any(|required| required.name == name && required.excuse.is_some())
     }
 
     /// Leaves only what some processes have received, with no sign of who has lied.

@@ -26,7 +26,8 @@ use std::sync::Arc;
 use quorate_catalogue::{ConfiguredProtocol, ProposalSource, ProposalWorkload};
 use quorate_kernel::any::{AnyMessage, AnyProtocol, Instrumentation};
 use quorate_kernel::{
-    Faults, Observations as _, Problem as _, Process, Protocol as _, Setup, Timing, Value, Violation,
+    Faults, Observations as _, Problem as _, Process, Protocol as _, Setup, Timing, Value,
+    Violation,
 };
 use quorate_problems::Consensus;
 use quorate_simulator::semantics::{FaultEvent, SynchronousRunCost, SystemModel};
@@ -45,7 +46,7 @@ use crate::error::{Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source};
 use crate::experiment::{Experiment, Network, Required, Selection};
 use crate::note::Note;
-use crate::run::{ProcessSummary, Run, Monitored, Witness, fault_of};
+use crate::run::{Monitored, ProcessSummary, Run, Witness, fault_of};
 use crate::script::{Event, Moment, Strategy};
 use crate::task::Task;
 use crate::text::text;

@@ -32,7 +32,7 @@ use crate::engine::scripted_adversary::ScriptedAdversary;
 use crate::error::{Error, Result, refuse};
 use crate::experiment::{Experiment, Required, Selection};
 use crate::question::Question;
-use crate::run::{ProcessSummary, Run, Monitored, Witness, fault_of};
+use crate::run::{Monitored, ProcessSummary, Run, Witness, fault_of};
 use crate::script::Moment;
 use crate::task::Task;
 use crate::verdict::{Note, Survival};

@@ -26,7 +26,7 @@ use crate::experiment::Experiment;
 use crate::note::Note;
 use crate::progress::searching;
 use crate::question::SEARCHED_MAX;
-use crate::run::{Run, Monitored};
+use crate::run::{Monitored, Run};
 use crate::script::Strategy;
 
 /// The most random runs, and their most events, in which a harmful lie is looked for.

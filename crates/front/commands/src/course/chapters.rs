@@ -110,9 +110,7 @@ fn render(catalogue: &Catalogue, chapter: &Chapter) -> Result<String, Failure> {
     }
     for scene in &chapter.experiments {
         parts.push(paragraph(&scene.text));
-        parts.extend(
-            scene.challenge.as_ref().map(|challenge| format!("  {}\n", challenge.check.command())),
-        );
+        parts.extend(scene.check(catalogue)?.map(|check| format!("  {}\n", check.command())));
     }
     if let Some(homework) = &chapter.homework {
         parts.extend([heading("Homework", "-"), paragraph(homework)]);

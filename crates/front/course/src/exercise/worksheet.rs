@@ -94,7 +94,7 @@ impl Exercise {
         if let Goal::Traitor(observers) = own.goal()? {
             task.suspects
                 .extend((0..base.trace.header.n).filter(|process| !observers.contains(process)));
-            task.seen = Some(Timeline::new(&base.trace).seen_by(&observers));
+            task.seen = Some(Timeline::new(&base).seen_by(&observers));
         } else {
             task.run = Some(Question { labels: own.run.labels.clone(), ..base.question });
         }

@@ -1,30 +1,33 @@
 //! The lab: one web page, which asks this library on a local server or as WebAssembly inside it.
 //!
 //! The page has one [`call`], with JSON in and JSON out. Its sources are in `course/lab`.
+//!
+//! The lab plans no search and words no status. "Break it" and "Check" ask the library's check of
+//! what is on the screen, and show the library's words.
 
 #[cfg(feature = "lab")]
 mod bundle;
 mod changes;
+mod known_bugs;
 #[cfg(feature = "lab")]
 pub mod page;
-mod search;
 mod short_script;
 #[cfg(test)]
 mod tests;
 #[cfg(all(test, feature = "lab"))]
 mod typescript;
 
-use std::collections::BTreeMap;
-
-use quorate::question::{Keyword, Max};
+use quorate::question::Keyword;
 use quorate::script::{Event, Lie, Message, Script};
-use quorate::verdict::{Extent, Note, Topic};
-use quorate::{Catalogue, Error, Experiment, Method, Outcome, Question, Result, Verdict};
+use quorate::verdict::{Extent, Line, Note, Topic};
+use quorate::{Catalogue, Error, Experiment, Method, Question, Result, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
+use crate::all_runs::{all_runs, without_script};
 use crate::exercise::Exercise;
-use crate::scene::Recorded;
+use crate::explain::museum;
+use crate::scene::{Judged, Recorded};
 use crate::timeline::Timeline;
 use crate::vocabulary::with_values;
 use crate::{exercise, input};
@@ -50,9 +53,8 @@ enum Call {
         questions: Vec<Json>,
         widens: bool,
     },
-    /// The verdict of "Break it", for a question about all runs of the model on the screen. It
-    /// attacks the requirements that the question names, or else the usual ones.
-    Break(#[serde(deserialize_with = "input::confined")] Question),
+    /// A check without its script, in a model that has room for the faults of that script.
+    Unscripted(#[serde(deserialize_with = "input::confined")] Question),
     /// The question that a user's input stands for. Each item adds to those before it.
     Read(#[cfg_attr(test, ts(type = "Array<object | string>"))] Vec<Json>),
     /// What a traitor can say in place of a message of a run.
@@ -86,14 +88,17 @@ struct Answer {
     outcome: &'static str,
     /// What follows that word in the first line.
     headline: String,
+    /// The lines without which the first could mislead, such as the faults and bounds of a proof.
+    lines: Vec<String>,
+    /// All lines in full, and the notes.
     details: Vec<String>,
-    /// The requirements that have this outcome.
-    requirements: Vec<&'static str>,
-    /// Which runs a proof covers, in words that can follow "no run".
-    scope: String,
-    /// Whether a proof has bounds, restrictions or conditions, which the details list.
+    requirements: Vec<Judged>,
+    /// Whether a proof has bounds, restrictions or conditions, which the lines name.
     is_limited: bool,
     run: Option<Run>,
+    /// If a check finds no counterexample to a changed rule, the question that is known to find
+    /// one. It may be about another group.
+    known_bug: Option<Question>,
 }
 
 #[derive(Serialize)]
@@ -107,7 +112,7 @@ struct Solution {
 #[cfg_attr(test, derive(ts_rs::TS))]
 struct Run {
     asked: Written,
-    /// The question about all runs of its model, with all inputs.
+    /// The question about all runs of its model, with all inputs. "Break it" asks it.
     check: Question,
     /// The sweep that has found the run, if its script is too long for a link.
     found_by: Option<Written>,
@@ -136,10 +141,6 @@ struct Written {
 struct Algorithm {
     name: &'static str,
     source: &'static str,
-    /// The resilience bound, such as `n > 4f`, if the group of the run lies beyond it.
-    broken_bound: Option<&'static str>,
-    /// The requirements that "Break it" attacks, unless the page names its own.
-    attacks: Vec<String>,
     /// The id and the text of each rule.
     rules: Vec<(&'static str, &'static str)>,
     mutants: Vec<Mutant>,
@@ -162,7 +163,7 @@ struct Mutant {
 
 /// Reads the tables that most calls need. A worker does that while it waits for its call.
 pub fn prepare() {
-    search::prepare();
+    museum::experiments();
 }
 
 /// Answers a call of the page. If it is invalid, the answer is `{"error": TEXT}`.
@@ -212,7 +213,7 @@ fn reply(catalogue: &Catalogue, call: Call) -> Result<Json> {
             };
             json!(questions.into_iter().map(possible).collect::<Result<Vec<_>>>()?)
         }
-        Call::Break(shown) => json!(Answer::new(catalogue, &search::break_it(catalogue, &shown)?)?),
+        Call::Unscripted(check) => json!(Written::new(&without_script(catalogue, check)?)),
         Call::Read(items) => {
             let base = Question::default().method(Method::Run);
             let question = items.iter().try_fold(base, |base, item| input::read(item, &base))?;
@@ -255,7 +256,9 @@ impl Answer {
             if search.method == Method::Run {
                 return Run::new(catalogue, &found);
             }
-            let run = Run::new(catalogue, &short_script::shortened(catalogue, found))?;
+            // The picture says what this run keeps, and not what the search has left open.
+            let repeated = Recorded::new(catalogue, &found.question)?;
+            let run = Run::new(catalogue, &short_script::shortened(catalogue, repeated))?;
             // Only a sweep is sure to find the same run again. The threads of a check may find
             // another of the same length.
             let is_long = run.asked.answer.len() > LINK_MAX && search.method == Method::Sweep;
@@ -271,57 +274,60 @@ impl Answer {
             }
             run => run?,
         };
+
         let Extent { bounds, restrictions, .. } = &verdict.extent;
-        let outcome = verdict.leading_outcome();
-        let judged = verdict.requirements.iter().filter(|judged| judged.outcome == outcome);
+        let is_unbroken = search.method == Method::Check && verdict.violation().is_none();
+        let judged = verdict.requirements.iter().map(|judgment| Judged::new(verdict, judgment));
         Ok(Self {
-            outcome: outcome.word(),
-            requirements: judged.map(|judged| judged.required.name).collect(),
-            scope: scope(verdict),
-            headline: headline(verdict, run.as_ref()),
+            outcome: verdict.leading_outcome().word(),
+            headline: verdict.headline(),
+            lines: essential_lines(verdict),
             details,
+            requirements: judged.collect(),
             is_limited: !(bounds.is_empty() && restrictions.is_empty())
                 || verdict.extent.is_conditional(),
             run,
+            known_bug: known_bugs::counterexample(catalogue, &verdict.asked)
+                .filter(|_| is_unbroken),
         })
     }
 }
 
-/// Says which runs a verdict covers, as in `with n = 3 and f = 1, up to round 2`. The page folds
-/// the details away, so no bound may be missing here.
-fn scope(verdict: &Verdict) -> String {
-    let Extent { bounds, restrictions, only_if, .. } = &verdict.extent;
-    let group = verdict.subject().group;
-    let mut parts = vec![format!("with n = {} and f = {}", group.n, group.f)];
-    for (preposition, limits) in [("up to", bounds), ("for", restrictions)] {
-        match &Vec::from_iter(limits.iter().map(ToString::to_string))[..] {
-            [] => {}
-            [only] => parts.push(format!("{preposition} {only}")),
-            [others @ .., last] => {
-                parts.push(format!("{preposition} {} and {last}", others.join(", ")));
-            }
-        }
-    }
-    if !only_if.is_empty() {
-        parts.push("under an assumption that the details name".into());
-    }
-    parts.join(", ")
+/// Returns a line of a verdict with its label. The page has no command line, so it gets neither
+/// commands nor advice on options.
+fn labelled(verdict: &Verdict, line: &Line) -> Option<String> {
+    let text = match (line.topic, verdict.cut_short) {
+        (Topic::Counterexample(_), _) => return None,
+        (Topic::CutShort, Some(stop)) => stop.without_advice(),
+        // The whole text would announce the command.
+        (Topic::OnlyIf, _) => &line.brief,
+        _ => &line.text,
+    };
+    Some(format!("{}: {text}", line.label))
 }
 
-/// Returns the lines and the notes of a verdict. The page has no command line, so it gets neither
-/// commands nor advice on options.
-fn details(verdict: &Verdict) -> Vec<String> {
-    let mut details = Vec::new();
-    for line in verdict.lines() {
-        let text = match (line.topic, verdict.cut_short) {
-            (Topic::Counterexample(_), _) => continue,
-            (Topic::CutShort, Some(stop)) => stop.without_advice(),
-            // The whole text would announce the command.
-            (Topic::OnlyIf, _) => &line.brief,
-            _ => &line.text,
-        };
-        details.push(format!("{}: {text}", line.label));
+/// Returns the lines that stay in sight below the first. A counterexample needs none, because its
+/// picture shows what is broken, and by which faults.
+fn essential_lines(verdict: &Verdict) -> Vec<String> {
+    if verdict.violation().is_some() {
+        return Vec::new();
     }
+
+    let mut lines = Vec::new();
+    for mut line in verdict.lines() {
+        // The page lists the status of each requirement anyway.
+        if line.is_essential && !matches!(line.topic, Topic::Requirements(_)) {
+            line.text.clone_from(&line.brief);
+            lines.extend(labelled(verdict, &line));
+        }
+    }
+    lines
+}
+
+/// Returns all lines and the notes of a verdict.
+fn details(verdict: &Verdict) -> Vec<String> {
+    let lines = verdict.lines();
+    let mut details = Vec::from_iter(lines.iter().filter_map(|line| labelled(verdict, line)));
 
     for note in &verdict.notes {
         // Who is caught, and who leads, is said of one run. Its picture shows that.
@@ -333,24 +339,6 @@ fn details(verdict: &Verdict) -> Vec<String> {
         }
     }
     details
-}
-
-/// Returns what follows the outcome in the first line. The page folds the details of a violation
-/// away, so the line itself says if a threshold or a broken assumption is to blame.
-fn headline(verdict: &Verdict, run: Option<&Run>) -> String {
-    let mut line = verdict.headline();
-    let (Some(broken), Some(run)) = (verdict.violation(), run) else { return line };
-    let moved = (verdict.asked.question.subject.set.iter())
-        .filter(|(key, _)| run.algorithm.thresholds.contains(&key.as_str()))
-        .map(|(key, value)| format!("{key} = {value}"))
-        .collect::<Vec<_>>();
-    if !moved.is_empty() {
-        line += &format!(" with {}", moved.join(" and "));
-    }
-    if verdict.is_promised(&broken.required) && run.timeline.excuses(broken.required.name) {
-        line += ", which is not promised here";
-    }
-    line
 }
 
 impl Run {
@@ -367,73 +355,25 @@ impl Run {
             id: mutant.id.clone(),
             rules: mutant.breaks.clone(),
             text: (!mutant.id.starts_with("without-")).then(|| mutant.text.clone()),
-            is_offered: search::is_offered(catalogue, descriptor.name, mutant),
+            is_offered: known_bugs::is_offered(catalogue, descriptor.name, &mutant.id),
         });
-        let check = all_runs(&experiment);
-        let is_within_bound = (descriptor.bound.admits)(experiment.group);
+        let thresholds = experiment.code.symbolic.iter().flat_map(|code| code.thresholds);
         let algorithm = Algorithm {
-            broken_bound: (!is_within_bound).then_some(descriptor.bound.text),
-            attacks: search::attacks(catalogue, &experiment, &check),
             name: descriptor.name,
             source: descriptor.source,
             rules: descriptor.rules.iter().map(|rule| (rule.id, rule.text)).collect(),
             mutants: mutants.collect(),
-            thresholds: search::thresholds(&experiment),
+            thresholds: thresholds.copied().collect(),
             fields: descriptor.fields.into(),
         };
         Ok(Self {
             asked: Written::new(question),
-            check,
+            check: all_runs(&experiment),
             found_by: None,
-            timeline: Timeline::new(trace).with_crashes(&question.script).with_excuses(&excuses(
-                catalogue,
-                &experiment,
-                recorded,
-            )),
+            timeline: Timeline::new(recorded).with_crashes(&question.script),
             algorithm,
         })
     }
-}
-
-/// Returns the excuses of a run. With changed rules, an excuse counts only if the correct rules
-/// violate the requirement too under the same script. Otherwise the change may be to blame.
-fn excuses(
-    catalogue: &Catalogue,
-    experiment: &Experiment,
-    run: &Recorded,
-) -> BTreeMap<&'static str, String> {
-    let (mut correct, thresholds) = (run.question.clone(), search::thresholds(experiment));
-    correct.subject.mutant = None;
-    correct.subject.set.retain(|key, _| !thresholds.contains(&key.as_str()));
-    let outcome = |run: &Recorded, name: &str| {
-        let mut all = run.trace.footer.requirements.iter();
-        all.find(|required| required.name == name).map(|required| required.verdict)
-    };
-    let mut excuses = run.excuses.clone();
-    excuses.retain(|name, _| outcome(run, name) != Some(Outcome::Holds));
-    if correct != run.question && !excuses.is_empty() {
-        let correct = Recorded::new(catalogue, &correct).ok();
-        excuses.retain(|name, _| {
-            let violates = |run: &Recorded| outcome(run, name) == Some(Outcome::Violated);
-            violates(run) && correct.as_ref().is_some_and(violates)
-        });
-    }
-    excuses
-}
-
-/// Leaves out what is of one run, and states the model that its script has implied.
-fn all_runs(run: &Experiment) -> Question {
-    let (own, mut all) = (&run.descriptor, run.explicit().method(Method::Check));
-    (all.script, all.subject.inputs, all.subject.seed) = Default::default();
-    all.model.faults = Some(run.faults).filter(|faults| *faults != own.faults).or(all.model.faults);
-    all.model.max_flips = (run.flips > 0).then_some(Max::Count(run.flips));
-    if let Some(model) = run.model() {
-        all.model.timing =
-            Some(model.timing).filter(|timing| *timing != own.timing).or(all.model.timing);
-        all.model.links = Some(model.links).filter(|links| *links != own.links).or(all.model.links);
-        all.model.lossy_disks = model.lossy_disks;
-    }
-    all
 }
 
 impl Written {

@@ -168,7 +168,7 @@ impl Page<'_> {
             // Links that were handed in have this name.
             exercise: self.exercise.map(|_| "/exercise.toml"),
             slides: self.slides,
-            opening: Timeline::new(&Recorded::new(catalogue, &opening)?.trace).outline(),
+            opening: Timeline::new(&Recorded::new(catalogue, &opening)?).outline(),
             cards: Chapter::all()
                 .iter()
                 .map(|chapter| card(catalogue, chapter))
@@ -235,8 +235,8 @@ fn recording(catalogue: &Catalogue) -> Result<Vec<(Question, Answer)>> {
     let mut recorded: Vec<(Question, Answer)> = Vec::new();
     for chapter in Chapter::all() {
         for scene in chapter.scenes.iter().chain(&chapter.proof.steps).chain(&chapter.experiments) {
-            let challenge = scene.challenge.iter().map(|challenge| &challenge.check);
-            for question in scene.run.iter().chain(&scene.beside).chain(challenge) {
+            let check = scene.check(catalogue)?.filter(|_| scene.challenge.is_some());
+            for question in scene.run.iter().chain(&scene.beside).chain(&check) {
                 // Several scenes show one run, each up to another moment.
                 if recorded.iter().all(|(known, _)| known != question) {
                     let answer = Answer::new(catalogue, &quorate::ask(catalogue, question)?)?;
@@ -271,8 +271,8 @@ fn embedded(data: &impl Serialize) -> String {
 
 fn card(catalogue: &Catalogue, chapter: &Chapter) -> Result<Card> {
     let Chapter { name, title, question, names, scenes, cover, .. } = chapter.clone();
-    let trace = scenes[cover].traces(catalogue)?.pop().expect("a cover has a run");
-    Ok(Card { name, title, question, names, cover: Timeline::new(&trace).outline() })
+    let run = scenes[cover].runs(catalogue, &[])?.pop().expect("a cover has a run");
+    Ok(Card { name, title, question, names, cover: Timeline::new(&run).outline() })
 }
 
 fn examples() -> Vec<Example> {

@@ -1,7 +1,8 @@
 //! Shortens the script of a counterexample, so that a link to it is short too.
 
+use quorate::Catalogue;
 use quorate::script::Event;
-use quorate::{Catalogue, Outcome};
+use quorate::verdict::Status;
 
 use crate::scene::Recorded;
 
@@ -43,11 +44,9 @@ pub(super) fn shortened(catalogue: &Catalogue, found: Recorded) -> Recorded {
     found
 }
 
-/// Returns the name of each requirement that a run violates, with the protocol's excuse if any.
-fn violations(run: &Recorded) -> Vec<(String, Option<String>)> {
-    let all = run.trace.footer.requirements.iter();
-    let violated = all.filter(|required| required.verdict == Outcome::Violated);
-    violated
-        .map(|required| (required.name.clone(), run.excuses.get(&*required.name).cloned()))
-        .collect()
+/// Returns each requirement that a run violates, with its status and the protocol's excuse if any.
+fn violations(run: &Recorded) -> Vec<(&'static str, Status, Option<String>)> {
+    let is_violated = |status| matches!(status, Status::Violated | Status::OutsideAssumption);
+    let violated = run.requirements.iter().filter(|judged| is_violated(judged.status));
+    violated.map(|judged| (judged.name, judged.status, judged.reason.clone())).collect()
 }

@@ -1,5 +1,7 @@
 //! Tests the calls of the page. None may reach the files of the machine that answers it.
 
+mod screens;
+
 use std::fs;
 
 use quorate::question::{KEYS, SCENARIOS, Section};
@@ -32,7 +34,7 @@ fn calls_with(key: &str, value: &str) -> Vec<Json> {
         json!({"ask": {"protocol": "om", "search": {key: value}}}),
         json!({"change": run}),
         json!({"offers": {"questions": [run], "widens": true}}),
-        json!({"break": run}),
+        json!({"unscripted": run}),
         json!({"read": [run]}),
         json!({"read": [option]}),
         json!({"lies": {"question": run, "message": message}}),
@@ -113,7 +115,7 @@ fn the_menus_can_break_the_central_rules() {
         assert!(entry["rules"].as_array().expect(mutant).contains(&json!(rule)), "{entry}");
 
         let shown = about_run("change", protocol, Some(mutant));
-        let answer = call(&json!({"break": shown["check"]}));
+        let answer = call(&json!({"ask": shown["check"]}));
         assert_eq!(answer["outcome"], "violated", "{protocol} {mutant}");
     }
 }
@@ -144,8 +146,8 @@ fn a_run_that_chooses_two_values_is_shown_as_violated() {
     let question = Question::scenario("paxos-two-values-chosen").expect("it is built in");
     let answer = call(&json!({"ask": question.method(Method::Run)}));
     let requirements = answer["run"]["timeline"]["requirements"].as_array().expect("it is drawn");
-    let violated = requirements.iter().filter(|required| required["verdict"] == "violated");
+    let violated = requirements.iter().filter(|required| required["status"] == "violated");
     let violated =
-        Vec::from_iter(violated.map(|required| (&required["name"], &required["excuse"])));
+        Vec::from_iter(violated.map(|required| (&required["name"], &required["reason"])));
     assert_eq!(violated, [(&json!("one-value-chosen"), &Json::Null)]);
 }

@@ -2,6 +2,7 @@
 
 use quorate::question::{Arity, KEYS, Key, Section};
 use quorate::script;
+use quorate::verdict::Status;
 use quorate_trace::drawing::{self, Label};
 use serde::Serialize;
 use ts_rs::{Config, TS};
@@ -11,7 +12,7 @@ use crate::{chapter, exercise, graph, scene, timeline};
 
 /// What each call returns, unless it fails.
 const REPLIES: &str = "type Replies = { ask: Answer, change: Run, offers: (Question | null)[], \
-                       break: Answer, read: Written, lies: string[], pose: Posed, \
+                       unscripted: Written, read: Written, lies: string[], pose: Posed, \
                        grade: Grade, solve: Solution };";
 
 // The crate of traces has no standard library, and so cannot derive these. Serde checks that they
@@ -89,6 +90,13 @@ fn question() -> String {
     )
 }
 
+/// A status is serialised by its name.
+fn status() -> String {
+    use Status::{NotExercised, Open, OutsideAssumption, Proved, Tested, Violated};
+    let all = [Violated, OutsideAssumption, Open, NotExercised, Tested, Proved];
+    format!("type Status = {};", all.map(|status| format!("{:?}", status.name())).join(" | "))
+}
+
 #[test]
 fn the_lab_has_the_types_of_the_program() {
     let config = Config::new().with_large_int("number");
@@ -102,13 +110,14 @@ fn the_lab_has_the_types_of_the_program() {
         super: Call Assignment Answer Solution Run Written Algorithm Mutant,
         page: Start Card Content Example Audience,
         chapter: Chapter Proof Evidence,
-        scene: Scene View Challenge,
+        scene: Scene View Challenge Judged,
         graph: Graph Node Edge Region Tone,
         exercise: Posed PosedTask Grade,
     };
     let mut text =
         String::from("// Generated: UPDATE_GOLDEN=1 cargo test --workspace --lib the_lab\n");
     text += &format!("export as namespace Q;\nexport {}\nexport {REPLIES}\n", question());
+    text += &format!("export {}\n", status());
     for declaration in types {
         // The comments are in the sources.
         let code = declaration.lines().filter(|line| !line.trim_start().starts_with(['/', '*']));
