@@ -83,6 +83,8 @@ export class Process {
       case "output":
         return this.outputs.push(what.label);
       case "crash":
+        if (what.forgotten > 0)
+          this.notes.add(`its disk has lost ${what.forgotten} ${what.forgotten === 1 ? "write" : "writes"}`);
         return (this.status = "crashed");
       case "restart":
         this.figures.clear();

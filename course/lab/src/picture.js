@@ -35,12 +35,12 @@ function verdict(frame, width, { taught, isTold }) {
   const [first, ...others] = frame.violated;
   if (frame.isReached) return bar(`This run shows what was asked: ${first.event}.`, "bold", "lit reached");
   if (first) {
-    const sentence = `${first.name} is ${first.words}: ${first.because}.`;
     // A scene or an exercise that is about this violation gives its own reason.
-    if (first.status === "outside-assumption" && !isTold)
-      return bar([sentence, first.reason].filter(Boolean).join(" "), "bold", "lit excused");
+    const reason = isTold ? null : first.reason;
+    const sentences = [`${first.name} is ${first.words}: ${first.because}.`, reason].filter(Boolean).join(" ");
+    if (first.status === "outside-assumption" && reason) return bar(sentences, "bold", "lit excused");
     const more = byStatus(others.filter(isTaught)).map((group) => ` Also ${group.text}.`);
-    return bar(`✗ ${sentence}${more.join("")}`, "ground bold", "bad violation");
+    return bar(`✗ ${sentences}${more.join("")}`, "ground bold", "bad violation");
   }
 
   // That something has not happened in one run is no answer to whether it can.

@@ -4,7 +4,8 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 
-import { chapters, json } from "../native.js";
+import { call, chapters, json } from "../native.js";
+import { toHash } from "../src/link.js";
 import {
   addressOf,
   asked,
@@ -22,7 +23,7 @@ import {
   text,
   until,
 } from "./browser.js";
-import { sample, seeds } from "./size.js";
+import { sample, seeds, slow } from "./size.js";
 
 guard();
 
@@ -229,7 +230,7 @@ test("the moment at which a value is chosen is drawn, before anybody knows it", 
 });
 
 // This page once answered the right prediction with a proof of safety, and "You predicted otherwise".
-test("who predicts that the duel of Paxos breaks termination is not called wrong", async () => {
+test("who predicts that the duel of Paxos breaks termination is not called wrong", slow, async () => {
   await open("#chapter=paxos&scene=6");
   assert.match(await text(".target"), /termination\?$/);
   await page.getByLabel("it breaks").click();
@@ -247,8 +248,8 @@ test("the duel of Paxos ends if one proposer crashes", async () => {
   assert.match(await text(".view"), /Chosen at 15 ms:0 in ballot 1\.0/);
 });
 
-test("a prediction is not graded if the proof leaves a requirement open", async () => {
-  await open("#run+reliable");
+test("a prediction is not graded if the proof leaves a requirement open", slow, async () => {
+  await open("#run+ben-or-byzantine");
   await page.getByLabel("it holds").click();
   await click("Break it");
   await until(".status", /tested: /);
@@ -445,7 +446,7 @@ test("a search has the faults of the run on the screen", async () => {
   await open("#chapter=flipped-bits&scene=1");
   await click("Break it");
   await until(".status", /^violated[^]*flip/);
-  assert.match(await text(".status"), /^violated \(not promised here\): ic\d/);
+  assert.match(await text(".view"), /ic\d is violated.*assumes that no bit flips/);
   await open("#run+flood-set+-n+3+-f+1+--inputs+1,1,1");
   await change("p0 to p1, round 1: 1", "is a lie: 0");
   await click("Break it");
@@ -468,7 +469,8 @@ test("a proof does not speak for a run beyond its bounds, or for a question abou
   await change("p2", "a bit of its state flips");
   await until(".view", "agreement is violated");
   await click("Break it");
-  await until(".status", /^violated \(not promised here\): agreement/);
+  await until(".status", /^violated.*agreement/);
+  assert.match(await text(".view"), /assumes that no bit flips/);
 
   // A check may miss a run that a sweep has found.
   await open("#sweep+ben-or+-n+5+-f+2+--set+decide=2+--require+agreement+--seed+1086+--runs+1");
@@ -482,7 +484,8 @@ test("the question of a page is asked with the faults that the student has added
   await open("#chapter=paxos&scene=14&answer=--crash+p1@25001us/1");
   await page.getByLabel("it breaks").click();
   await click("Break it");
-  await until(".status", /^violated \(not promised here\): agreement.*You were right/);
+  await until(".status", /^violated.*agreement.*You were right/);
+  assert.match(await text(".view"), /its disk has lost/);
 
   await open("#chapter=paxos&scene=14");
   await change("p1", "is a traitor that acts as two copies");
@@ -545,7 +548,7 @@ test("a counterexample from random runs can be attacked again", async () => {
   await until(".status", /^violated/);
 });
 
-test("the run that shows a bug is no answer about the correct rules", async () => {
+test("the run that shows a bug is no answer about the correct rules", slow, async () => {
   await open("#chapter=chance&scene=8");
   await click(/^3c/);
   await choose("Restore all rules");
@@ -554,22 +557,31 @@ test("the run that shows a bug is no answer about the correct rules", async () =
 });
 
 test("a tally shows the votes and the threshold of the changed rule", async () => {
-  for (const [hash, tally] of [
-    ["#run+raft-core+-n+3+-f+1+--mutant+counts-twice", /votes, with duplicates/],
-    ["#run+paxos+-n+3+-f+1+--mutant+mixed-ballots", /accepted, in any ballot, by/],
+  for (const [protocol, mutant, tally] of [
+    ["raft-core", "counts-twice", /votes, with duplicates/],
+    ["paxos", "mixed-ballots", /accepted, in any ballot, by/],
   ]) {
-    await open(hash);
-    await click("Break it");
-    await click(/^Show a known run/);
-    await until(".status", /^violated/);
+    // A check that ends at once has the known counterexample on offer too.
+    const { known_bug: knownBug } = call({ ask: { protocol, mutant, n: 1, f: 0 } });
+    await open(toHash(call({ read: [knownBug] }).link));
+    assert.match(await text(".status"), /^violated/);
     assert.match(await text(".view"), tally);
     assert.doesNotMatch(await text(".status"), /stricter timing/);
   }
 });
 
+test("a known counterexample is offered if the check of the screen finds none", slow, async () => {
+  await open("#run+raft-core+-n+3+-f+1+--mutant+counts-twice");
+  await click("Break it");
+  await until(".status", /Details/);
+  await click("Show a known run with n = 4 and f = 0 that violates election-safety");
+  await until(".status", /^violated/);
+  assert.match(await text(".view"), /votes, with duplicates/);
+  assert.doesNotMatch(await text(".status"), /stricter timing/);
+});
+
 test("the votes of a traitor are not counted, and the picture says so", async () => {
-  await open("#chapter=paxos&scene=2");
-  await change("p1", "is a traitor that acts as two copies");
+  await open("#chapter=paxos&scene=2&answer=-f+2+--twin+p1");
   await until(".view", /No value is chosen yet, if the votes of traitors are not counted/);
 });
 
@@ -579,7 +591,7 @@ test("a disk that is never read again is no excuse, but too large an f is", asyn
 
   await open("#run+ben-or+-n+3+-f+2");
   await click("Break it");
-  await until(".view", /not promised here.*ben-or needs n > 2f/);
+  await until(".view", /is violated.*ben-or needs n > 2f/);
 });
 
 test("a process that omits is marked, since nothing is required of it", async () => {

@@ -46,7 +46,7 @@ test("a field that is emptied stays empty, and a proof names its faults", async 
 test("a changed rule that holds for the group on the screen is proved, and a larger group is offered", async () => {
   await open("#chapter=phase-king&scene=7");
   await click(/^4 /);
-  await choose(/^Instead: .*(>=|≥|at least)/);
+  await choose("Instead: keeps maj if mult >= n/2 + f");
   assert.match(await breakIt("it holds"), /^proved.*n = 5, f = 1.*You were right/);
   assert.equal((await asked()).n, 5);
 
@@ -64,7 +64,7 @@ test("the student's traitor replaces the page's", async () => {
   await change(/^C to L2/, "is a lie: retreat");
   assert.match(await text(".note"), /^Your change takes the place of the earlier fault/);
   assert.equal((await asked()).f, 1);
-  assert.equal(await statusOf("ic1"), "outside-assumption");
+  assert.equal(await statusOf("ic1"), "violated");
   assert.equal(await ticked(), "");
 });
 
@@ -80,7 +80,7 @@ for (const hash of ["#chapter=raft&scene=1", "#chapter=raft&scene=11&step=1"]) {
   test(`Raft does not keep termination without a majority on ${hash}`, async () => {
     await open(hash);
     await change("p1", "crashes");
-    assert.equal(await statusOf("termination"), "outside-assumption");
+    assert.equal(await statusOf("termination"), "violated");
     assert.match(await text(".view"), /termination is violated.*raft-core needs n > 2f/);
     assert.equal(await ticked(), "");
   });
@@ -132,5 +132,5 @@ test("a failing disk lets Paxos choose two values", async () => {
   await open("#chapter=paxos&scene=1");
   await change("p1", "crashes, and its disk fails");
   assert.match(await breakIt(), /^violated.*(agreement|one-value-chosen).*n = 3, f = 1/);
-  assert.match(await text(".view"), /Chosen at.*Chosen at/);
+  assert.match(await text(".view"), /its disk has lost/);
 });

@@ -9,6 +9,9 @@ export function seeds(short, full) {
   return Array.from({ length: given === undefined ? short : full }, (_, index) => Number(given ?? 0) + index);
 }
 
+/** The options of a test whose search takes many seconds, so that only a soak run has it. */
+export const slow = { skip: process.env.SOAK_SEED === undefined && "only a soak run has it" };
+
 /** Returns the item that a seed draws. Draws for different purposes are independent. */
 export const draw = (items, seed, purpose = "") =>
   items[createHash("sha256").update(`${seed} ${purpose}`).digest().readUInt32BE() % items.length];

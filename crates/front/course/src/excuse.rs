@@ -1,6 +1,6 @@
-//! Says why a run does not keep a requirement, if the protocol is not to blame.
+//! Says why a run does not keep a requirement: which assumptions of the protocol it breaks.
 //!
-//! Whether it is to blame is the library's [`Status`]. This module only adds the reason, which must
+//! The [`Status`] of the requirement is the library's. This module only adds the reason, which must
 //! be true of that run: that a crash is allowed excuses nothing if nobody crashes.
 
 use quorate::Verdict;
@@ -32,15 +32,22 @@ fn reads_forgetful_disk(trace: &Trace) -> bool {
 /// Returns the reason for the status of a requirement in the run of a verdict, as a sentence.
 pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, judgment: &Judgment) -> Option<String> {
     let required = &judgment.required;
-    let no_proposer = verdict.notes.iter().find(|note| matches!(note, Note::NoProposer));
-    let no_proposer = no_proposer.filter(|_| required.class.is_liveness()).map(Note::to_string);
+    let is_liveness = required.class.is_liveness();
+    let needs_reason = match judgment.status {
+        Status::Tested | Status::Proved => false,
+        // A changed rule is the likelier cause, and an assumption would distract from it.
+        Status::Violated => verdict.subject().mutant.is_none(),
+        Status::OutsideAssumption | Status::Open => true,
+        // Safety is not exercised if nothing is decided, and the reason for that is that of liveness.
+        Status::NotExercised => is_liveness,
+    };
+    if !needs_reason || required.asks_if_reachable {
+        return None;
+    }
 
-    match judgment.status {
-        Status::OutsideAssumption | Status::Open => {
-            no_proposer.or_else(|| broken_assumptions(verdict, trace, required))
-        }
-        Status::NotExercised => no_proposer,
-        Status::Violated | Status::Tested | Status::Proved => None,
+    match verdict.notes.iter().find(|note| matches!(note, Note::NoProposer)) {
+        Some(no_proposer) if is_liveness => Some(no_proposer.to_string()),
+        _ => broken_assumptions(verdict, trace, required),
     }
 }
 
@@ -93,9 +100,7 @@ fn broken_assumptions(verdict: &Verdict, trace: &Trace, required: &Required) -> 
         let bound = claims[0].within.text;
         Some(format!("{name} needs {bound}, and here n = {} and f = {}.", group.n, group.f))
     };
-    if required.asks_if_reachable {
-        None
-    } else if claims.is_empty() {
+    if claims.is_empty() {
         (!verdict.is_promised(required)).then(|| format!("{name} never claims it."))
     } else if has_failure && no_claim(&tolerates_one) {
         assumes("no process fails")
@@ -105,7 +110,7 @@ fn broken_assumptions(verdict: &Verdict, trace: &Trace, required: &Required) -> 
         needs_bound()
     } else if !broken.is_empty() {
         assumes(&broken.join(", and that "))
-    } else if is_outside_bound {
+    } else if is_outside_bound && subject.mutant.is_none() {
         // Thresholds depend on f, so too large an f can break a run in which nobody fails.
         needs_bound()
     } else {

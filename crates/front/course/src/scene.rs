@@ -29,7 +29,7 @@ pub(crate) struct Judged {
     pub(crate) status: Status,
     /// The library's words for that status.
     pub(crate) words: &'static str,
-    /// Why a run neither keeps the requirement nor breaks a promise, in sentences.
+    /// Why a run does not keep the requirement, if it breaks an assumption or has nothing to do.
     pub(crate) reason: Option<String>,
 }
 

@@ -105,7 +105,10 @@ pub(crate) enum What {
         #[cfg_attr(test, ts(type = "Span[]"))]
         label: Label,
     },
-    Crash,
+    Crash {
+        /// The number of acknowledged writes that its disk has lost.
+        forgotten: u32,
+    },
     Restart,
     Pause {
         until: u64,
@@ -244,7 +247,7 @@ impl Timeline {
             self.traitors.retain(|traitor| *traitor != process);
             self.changes.retain(|change| change.process != process || change.at < at);
             let place = self.changes.partition_point(|change| change.at < at);
-            self.changes.insert(place, Change { at, process, what: What::Crash });
+            self.changes.insert(place, Change { at, process, what: What::Crash { forgotten: 0 } });
         }
         self
     }
@@ -396,7 +399,7 @@ fn changes(event: &Event) -> impl Iterator<Item = Change> {
         EventKind::Input { .. } | EventKind::Request { .. } => Some(What::Input { label }),
         EventKind::Decide { .. } => Some(What::Decide { label }),
         EventKind::Output { .. } => Some(What::Output { label }),
-        EventKind::Crash { .. } => Some(What::Crash),
+        EventKind::Crash { forgotten, .. } => Some(What::Crash { forgotten }),
         EventKind::Restart { .. } => Some(What::Restart),
         EventKind::Pause { ticks } => Some(What::Pause { until: at.saturating_add(ticks) }),
         EventKind::Step { ticks } => Some(What::ClockStep { ticks }),

@@ -130,14 +130,14 @@ fn break_it_gives_the_verdict_of_the_plain_check() {
 /// A crash once narrowed the faults to crashes, and Phase King was proved for n = 3f.
 #[test]
 fn a_click_does_not_narrow_the_faults_of_the_check() {
-    for click in ["--crash p2@1", "--omit p2@1:p0", "--flip p2@1:state#0"] {
+    for click in ["--crash p2@1", "--omit p2@1:p0", "--flip p2@1"] {
         let check = check_of(&clicked(&format!("phase-king-3f -n 3 -f 1 {click}")));
         assert_eq!(experiment(&check).faults, Faults::Byzantine, "{click}");
         assert_eq!(call(&json!({"ask": check}))["outcome"], "violated", "{click}");
     }
 
     // Without the name of a kind of faults, a check with flipped bits lets no process fail.
-    let flipped = clicked("om -n 4 -f 1 --flip p2@1:state#0");
+    let flipped = clicked("om -n 4 -f 1 --flip p2@1");
     assert_eq!(check_of(&flipped).model.faults, Some(Faults::Byzantine));
 
     // Making room for a second crash must not drop the faults that were typed.
