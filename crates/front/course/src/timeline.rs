@@ -185,8 +185,14 @@ impl Timeline {
     pub(crate) fn new(run: &Recorded) -> Self {
         let Trace { header, events, footer } = &run.trace;
         let is_long = header.time.is_some() && events.len() > LONG_RUN_EVENTS;
-        let violated = footer.requirements.iter().find(|one| one.verdict == Outcome::Violated);
-        let telling = violated.filter(|_| is_long).and_then(|one| telling_events(events, one));
+        let with_verdict = |verdict| {
+            footer.requirements.iter().filter(move |required| required.verdict == verdict)
+        };
+        // A run with nothing to decide goes on as long as one that is stuck, and shows as little.
+        let idle = with_verdict(Outcome::NotTested)
+            .filter(|required| required.class.is_some_and(|class| class.is_progress()));
+        let unmet = with_verdict(Outcome::Violated).chain(idle).next().filter(|_| is_long);
+        let telling = unmet.and_then(|required| telling_events(events, required));
         let drawn = telling.unwrap_or(events.len()).min(EVENTS_MAX);
         let (truncated, events) = (drawn < events.len(), &events[..drawn]);
         let faulty = |kinds: &[Fault]| {
