@@ -446,7 +446,7 @@ test("a search has the faults of the run on the screen", async () => {
   await open("#chapter=flipped-bits&scene=1");
   await click("Break it");
   await until(".status", /^violated[^]*flip/);
-  assert.match(await text(".view"), /ic\d is violated.*assumes that no bit flips/);
+  assert.match(await text(".view"), /a bit has flipped.*ic\d is violated/);
   await open("#run+flood-set+-n+3+-f+1+--inputs+1,1,1");
   await change("p0 to p1, round 1: 1", "is a lie: 0");
   await click("Break it");

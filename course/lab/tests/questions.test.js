@@ -21,7 +21,7 @@ async function statusOf(requirement) {
   return requirements.find(({ name }) => name === requirement).status;
 }
 
-const ticked = async () => (await page.locator(".view text.good").allTextContents()).join(" ");
+const ticked = async () => (await page.locator(".view text", { hasText: /^✓/ }).allTextContents()).join(" ");
 
 test("a crash does not narrow the check to crashes", async () => {
   await open("#run+phase-king-3f+-n+3");

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { call, chapters, runsOf } from "../native.js";
+import { isViolated } from "../src/statuses.js";
 import { sample, shard } from "./size.js";
 
 const scenes = chapters
@@ -34,7 +35,8 @@ const errors = distinct(offered, ({ protocol, mutant, n, f, set }) => [protocol,
 for (const check of sample(shard(errors), 6)) {
   test(`${check.protocol} with ${check.mutant} breaks, from n = ${check.n} and f = ${check.f}`, () => {
     const onScreen = call({ ask: check });
-    const { outcome, headline, details, run } = onScreen.known_bug ? call({ ask: onScreen.known_bug }) : onScreen;
+    const found = onScreen.known_bug ? call({ ask: onScreen.known_bug }) : onScreen;
+    const { outcome, headline, details, run } = found;
     assert.equal(outcome, "violated", headline);
     const { n, f } = onScreen.known_bug ?? check;
     assert.deepEqual([run.check.n, run.check.f], [n, f]);
@@ -44,10 +46,9 @@ for (const check of sample(shard(errors), 6)) {
     assert.deepEqual(call({ ask: call({ read: [link] }).question }).run.timeline, run.timeline);
     assert.equal(run.asked.question.mutant, check.mutant);
     // The run must show the error. Shrinking once made a partition last for ever, which stops correct rules too.
-    assert.ok(
-      run.timeline.requirements.some((it) => it.status === "violated"),
-      run.asked.answer,
-    );
+    const worst = (requirements) => (requirements.some((it) => it.status === "violated") ? "violated" : "not promised");
+    assert.ok(run.timeline.requirements.some(isViolated), run.asked.answer);
+    assert.equal(worst(run.timeline.requirements), worst(found.requirements), run.asked.answer);
     assert.doesNotMatch(details.join("\n"), hasOption);
   });
 }

@@ -35,8 +35,8 @@ use crate::{exercise, input};
 /// The largest group that is drawn.
 const PROCESSES_MAX: u16 = 16;
 
-/// If the script of a random run has more characters, its link names the sweep instead.
-const LINK_MAX: usize = 600;
+/// If the script of a counterexample has more characters, its link names the search instead.
+const LINK_MAX: usize = 1200;
 
 /// What the page wants to know. Every question in it is read by [`input`], and so names no file.
 #[derive(Deserialize)]
@@ -114,7 +114,7 @@ struct Run {
     asked: Written,
     /// The question about all runs of its model, with all inputs. "Break it" asks it.
     check: Question,
-    /// The sweep that has found the run, if its script is too long for a link.
+    /// The search that has found the run, if its script is too long for a link.
     found_by: Option<Written>,
     timeline: Timeline,
     algorithm: Algorithm,
@@ -259,10 +259,9 @@ impl Answer {
             // The picture says what this run keeps, and not what the search has left open.
             let repeated = Recorded::new(catalogue, &found.question)?;
             let run = Run::new(catalogue, &short_script::shortened(catalogue, repeated))?;
-            // Only a sweep is sure to find the same run again. The threads of a check may find
-            // another of the same length.
-            let is_long = run.asked.answer.len() > LINK_MAX && search.method == Method::Sweep;
-            let found_by = is_long.then(|| Written::new(search));
+            // The script is the better link, since it needs no search, and since the threads of a
+            // check may find another counterexample of the same length.
+            let found_by = (run.asked.answer.len() > LINK_MAX).then(|| Written::new(search));
             Ok(Run { found_by, ..run })
         };
         let run = Recorded::of(verdict).and_then(|found| found.map(drawn).transpose());
