@@ -6,6 +6,7 @@ import { button, element, fill, reason } from "./dom.js";
 import { entry, oneOf, openMenu, optional } from "./menu.js";
 import { Stopped } from "./program.js";
 import { key } from "./script.js";
+import { isViolated } from "./statuses.js";
 
 /** A longer field is a whole part of the protocol, and is not asked about. */
 const FIELD_MAX = 24;
@@ -333,9 +334,12 @@ export class Algorithm {
   /** Asks the check of what is on the screen. If the run there is a counterexample already, it stays. */
   #breakIt() {
     const [check, [{ asked, timeline }]] = [this.#check, this.player.runs];
-    const isAsked = (/** @type {Q.Requirement} */ requirement) =>
-      check.require?.includes(requirement.name) ?? !requirement.asks_if_reachable;
-    const isBroken = timeline.requirements.some((judged) => judged.status === "violated" && isAsked(judged));
+    // A requirement that the page names is asked about whether or not the protocol promises it.
+    const isBroken = timeline.requirements.some((requirement) =>
+      check.require
+        ? check.require.includes(requirement.name) && isViolated(requirement)
+        : requirement.status === "violated" && !requirement.asks_if_reachable,
+    );
     // Slides without a program know only the runs of the chapters, and their checks.
     return this.#answer(isBroken && !content.recorded ? asked.question : check);
   }
@@ -347,7 +351,9 @@ export class Algorithm {
     if (!answer) return;
 
     const { outcome, run, known_bug: knownBug } = answer;
-    if (run && outcome === "violated" && question.method !== "run") this.player.show(run);
+    // A run that stays is played to its end, if its scene has stopped before the violation.
+    const isInSight = question.method === "run" && this.player.frames[0].violated.length > 0;
+    if (run && outcome === "violated" && !isInSight) this.player.show(run);
     this.#forgetGuess();
 
     const isOfPage = key(question) === key(this.#firstCheck);

@@ -4,8 +4,7 @@ import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 
-import { call, chapters, json } from "../native.js";
-import { toHash } from "../src/link.js";
+import { chapters, json } from "../native.js";
 import {
   addressOf,
   asked,
@@ -230,13 +229,13 @@ test("the moment at which a value is chosen is drawn, before anybody knows it", 
 });
 
 // This page once answered the right prediction with a proof of safety, and "You predicted otherwise".
-test("who predicts that the duel of Paxos breaks termination is not called wrong", slow, async () => {
+test("the page on the duel of Paxos shows that termination breaks", async () => {
   await open("#chapter=paxos&scene=6");
   assert.match(await text(".target"), /termination\?$/);
   await page.getByLabel("it breaks").click();
   await click("Break it");
-  await until(".status", /Details/);
-  assert.doesNotMatch(await text(".status"), /You predicted otherwise/);
+  await until(".status", /^violated.*termination.*You were right/);
+  assert.match(await text(".view"), /No value is chosen yet.*waits and coins are random/);
 });
 
 // The proposers of this page once timed out on themselves, and needed no rival for that.
@@ -249,7 +248,7 @@ test("the duel of Paxos ends if one proposer crashes", async () => {
 });
 
 test("a prediction is not graded if the proof leaves a requirement open", slow, async () => {
-  await open("#run+ben-or-byzantine");
+  await open("#chapter=chance&scene=3");
   await page.getByLabel("it holds").click();
   await click("Break it");
   await until(".status", /tested: /);
@@ -276,9 +275,10 @@ test("Raft without its vote restriction loses a committed entry", async () => {
 });
 
 test("Ben-Or is proved with a crash, and never decides without its coin", async () => {
-  await open("#chapter=chance&scene=3");
+  await open("#run+ben-or+-n+3+-f+1+--require+agreement");
   await click("Break it");
   await until(".status", /✓ proved: agreement[^]*crash faults/);
+  await open("#chapter=chance&scene=3");
   await click(/^3c/);
   await choose("Instead: keeps its own value, and tosses no coin");
   await until(".view", "✗ termination is violated");
@@ -557,13 +557,12 @@ test("the run that shows a bug is no answer about the correct rules", slow, asyn
 });
 
 test("a tally shows the votes and the threshold of the changed rule", async () => {
-  for (const [protocol, mutant, tally] of [
-    ["raft-core", "counts-twice", /votes, with duplicates/],
-    ["paxos", "mixed-ballots", /accepted, in any ballot, by/],
+  const duel = "--set+start=all+--set+learn=all+--inputs+0,1,0+--seed+4036+--runs+1";
+  for (const [hash, tally] of [
+    ["#check+raft-core+-n+4+-f+0+--mutant+counts-twice+--max-timeouts+2+--max-crashes+0", /votes, with duplicates/],
+    [`#sweep+paxos+-n+3+-f+1+--mutant+mixed-ballots+--require+agreement+${duel}`, /accepted, in any ballot, by/],
   ]) {
-    // A check that ends at once has the known counterexample on offer too.
-    const { known_bug: knownBug } = call({ ask: { protocol, mutant, n: 1, f: 0 } });
-    await open(toHash(call({ read: [knownBug] }).link));
+    await open(hash);
     assert.match(await text(".status"), /^violated/);
     assert.match(await text(".view"), tally);
     assert.doesNotMatch(await text(".status"), /stricter timing/);

@@ -4,6 +4,7 @@ import { test } from "node:test";
 
 import { call } from "../native.js";
 import { asked, change, choose, click, guard, open, page, seek, text, until } from "./browser.js";
+import { slow } from "./size.js";
 
 guard();
 
@@ -94,6 +95,11 @@ test("nothing to decide is neither a violation nor a success", async () => {
   assert.match(await text(".view"), /termination.*nothing to decide/);
   assert.equal(await page.locator(".view :is(.violation, .excused)").count(), 0);
   assert.doesNotMatch(await ticked(), /termination/);
+
+  // Paxos terminates only under a condition, so this prediction is not wrong.
+  const answer = await breakIt("it breaks");
+  assert.match(answer, /^proved/);
+  assert.doesNotMatch(answer, /You predicted otherwise/);
 });
 
 for (const run of ["paxos+-n+5+-f+2", "phase-king+-n+9+-f+2"]) {
@@ -126,6 +132,16 @@ test("a run that already violates a promise is kept", async () => {
   const before = await asked();
   assert.match(await breakIt("it breaks"), /^violated.*n = 3, f = 1.*You were right/);
   assert.deepEqual(await asked(), before);
+});
+
+test("two decisions are not found in Paxos, and the answer says how far that goes", slow, async () => {
+  await open("#chapter=paxos&scene=1");
+  await click("Can this happen?");
+  await page.getByLabel("first", { exact: true }).selectOption("decided contains the value 0");
+  await page.getByLabel("and at any process").click();
+  await page.getByLabel("also", { exact: true }).selectOption("decided contains the value 1");
+  await click("Apply");
+  await until(".status", /✓ (proved|tested): never decided has 0 and decided has 1[^]*crash-recovery faults/);
 });
 
 test("a failing disk lets Paxos choose two values", async () => {

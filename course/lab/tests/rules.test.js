@@ -4,12 +4,13 @@ import { test } from "node:test";
 
 import { call, chapters, runsOf } from "../native.js";
 import { isViolated } from "../src/statuses.js";
-import { sample, shard } from "./size.js";
+import { sample, shard, slow } from "./size.js";
 
 const scenes = chapters
   .flatMap((it) => [...it.scenes, ...it.proof.steps, ...it.experiments])
   .filter((it) => it.run && !it.beside && !it.generic);
-const runs = scenes.flatMap(runsOf);
+// A check on a network can take many seconds, so the short form has only the protocols in rounds.
+const runs = scenes.flatMap(runsOf).filter(({ timeline }) => !slow.skip || (!timeline.timed && timeline.n <= 5));
 const distinct = (all, keyOf) => [...new Map(all.map((it) => [JSON.stringify(keyOf(it)), it])).values()];
 /** The length of a link that still fits a message, and that every browser takes. */
 const LINK_MAX = 2000;

@@ -19,7 +19,7 @@ mod typescript;
 
 use quorate::question::Keyword;
 use quorate::script::{Event, Lie, Message, Script};
-use quorate::verdict::{Extent, Line, Note, Topic};
+use quorate::verdict::{Line, Note, Topic};
 use quorate::{Catalogue, Error, Experiment, Method, Question, Result, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
@@ -37,6 +37,10 @@ const PROCESSES_MAX: u16 = 16;
 
 /// If the script of a counterexample has more characters, its link names the search instead.
 const LINK_MAX: usize = 1200;
+
+/// The lines of a verdict that give a bound, a restriction or a condition of its proof.
+const LIMITS: [Topic; 5] =
+    [Topic::Bounds, Topic::Restrictions, Topic::OnlyIf, Topic::Isolation, Topic::Termination];
 
 /// What the page wants to know. Every question in it is read by [`input`], and so names no file.
 #[derive(Deserialize)]
@@ -274,7 +278,6 @@ impl Answer {
             run => run?,
         };
 
-        let Extent { bounds, restrictions, .. } = &verdict.extent;
         let is_unbroken = search.method == Method::Check && verdict.violation().is_none();
         let judged = verdict.requirements.iter().map(|judgment| Judged::new(verdict, judgment));
         Ok(Self {
@@ -283,8 +286,7 @@ impl Answer {
             lines: essential_lines(verdict),
             details,
             requirements: judged.collect(),
-            is_limited: !(bounds.is_empty() && restrictions.is_empty())
-                || verdict.extent.is_conditional(),
+            is_limited: verdict.lines().iter().any(|line| LIMITS.contains(&line.topic)),
             run,
             known_bug: known_bugs::counterexample(catalogue, &verdict.asked)
                 .filter(|_| is_unbroken),
