@@ -406,9 +406,9 @@ test("a proof says whether it has bounds", async () => {
   await open("#run+flood-set");
   await click("Break it");
   await until(".status", /^proved.*n = 3/);
-  assert.doesNotMatch(await page.locator(".status").innerText(), /only up to/);
+  assert.doesNotMatch(await page.locator(".status").innerText(), /only (up to|for)/);
   await open("#check+paxos+-n+3+--inputs+0,-,-+--timing+asynchronous+--max-timeouts+0+--max-crashes+1");
-  assert.match(await page.locator(".status").innerText(), /^proved[^]*only up to: .*0 timeouts/);
+  assert.match(await page.locator(".status").innerText(), /^proved[^]*only for: the inputs 0,-,-/);
 });
 
 test("the rule that fires is lit, and a run plays to its end", async () => {
@@ -557,9 +557,13 @@ test("the run that shows a bug is no answer about the correct rules", slow, asyn
 });
 
 test("a tally shows the votes and the threshold of the changed rule", async () => {
+  const election = "--inputs+-,-,-,-+--timing+asynchronous+--max-timeouts+2+--max-crashes+0";
   const duel = "--set+start=all+--set+learn=all+--inputs+0,1,0+--seed+4036+--runs+1";
   for (const [hash, tally] of [
-    ["#check+raft-core+-n+4+-f+0+--mutant+counts-twice+--max-timeouts+2+--max-crashes+0", /votes, with duplicates/],
+    [
+      `#check+raft-core+-n+4+-f+0+--mutant+counts-twice+--require+election-safety+${election}`,
+      /votes, with duplicates/,
+    ],
     [`#sweep+paxos+-n+3+-f+1+--mutant+mixed-ballots+--require+agreement+${duel}`, /accepted, in any ballot, by/],
   ]) {
     await open(hash);

@@ -38,7 +38,7 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, judgment: &Judgment) -> O
         // A changed rule is the likelier cause, and an assumption would distract from it.
         Status::Violated => verdict.subject().mutant.is_none(),
         Status::OutsideAssumption | Status::Open => true,
-        // Safety is not exercised if nothing is decided, and the reason for that is that of liveness.
+        // Safety goes unexercised for the same reason as liveness, and one mention is enough.
         Status::NotExercised => is_liveness,
     };
     if !needs_reason || required.asks_if_reachable {
