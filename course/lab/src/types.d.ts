@@ -41,6 +41,7 @@ export type Question = {
   "guided"?: string | number,
   "wide-fingerprints"?: boolean,
   "no-reduction"?: boolean,
+  "no-theorem"?: boolean,
   "adversarial-coins"?: boolean,
   "untimed"?: boolean,
   "no-symmetry"?: boolean,
