@@ -41,6 +41,7 @@ export type Question = {
   "guided"?: string | number,
   "wide-fingerprints"?: boolean,
   "no-reduction"?: boolean,
+  "no-theorem"?: boolean,
   "adversarial-coins"?: boolean,
   "untimed"?: boolean,
   "no-symmetry"?: boolean,
@@ -60,7 +61,8 @@ export type Question = {
   "names"?: string[],
   "expect"?: "holds" | "violated" | "impossible",
 };
-export type Replies = { ask: Answer, change: Run, offers: (Question | null)[], break: Answer, read: Written, lies: string[], pose: Posed, grade: Grade, solve: Solution };
+export type Replies = { ask: Answer, change: Run, offers: (Question | null)[], unscripted: Written, read: Written, lies: string[], pose: Posed, grade: Grade, solve: Solution };
+export type Status = "violated" | "outside-assumption" | "open" | "not-exercised" | "tested" | "proved";
 export type Event = { "traitor": { process: number, strategy: Strategy, } } | { "faulty": { process: number, } } | { "twin": { process: number, input: string | null, } } | { "crash": { process: number, at: Moment, within: Step | null, lost_records: number, } } | { "restart": { process: number, at: number, } } | { "partition": { sides: Array<Array<number>>, one_way: boolean, from: number | null, until: number | null, } } | { "pause": { process: number, from: number, until: number, } } | { "clock-step": { process: number, at: number, ticks: number, } } | { "clock-drift": { process: number, at: number, ppm: number, } } | { "flip": { process: number, at: Moment, target: Target, bit: number | null, } } | { "lie": { message: Message, content: Lie, } } | { "omit": { message: Message, } } | { "omit-receive": { message: Message, delay: number | null, } } | { "deliver": { message: Message, delays: Array<number>, } } | { "request": { process: number, at: number, value: string, } } | { "input": { process: number, at: number, number: number, } } | "no-input" | { "choices": { process: number, first: number, results: Array<number>, } } | { "first-choices": boolean } | { "coin": { toss: number, heads: boolean, } } | { "timeout": { process: number, number: number, ticks: number, } } | { "delay": { min: number, max: number, } } | { "delay-bound": number } | { "slow": { permille: number, factor: number, } } | { "loss": number } | { "duplicate": number } | { "crash-loss": number } | { "gst": number } | { "cycle": number } | { "until": number };
 export type Moment = { "round": number } | { "time": number };
 export type Step = { skip: number, stored: number | null, reached: Array<number>, };
@@ -76,15 +78,15 @@ export type Chosen = { at: number, label: Span[], voters: Array<number>, };
 export type Transfer = { message: Message, label: Span[], sent: number, ended: number | null, fate: Fate, lie: boolean, flipped: boolean, };
 export type Fate = "received" | "repeated" | "lost" | "unsent";
 export type Change = { at: number, process: number, what: What, };
-export type What = { "kind": "input", label: Span[], } | { "kind": "decide", label: Span[], } | { "kind": "output", label: Span[], } | { "kind": "crash" } | { "kind": "restart" } | { "kind": "pause", until: number, } | { "kind": "clock-step", ticks: number, } | { "kind": "timeout", timer: string, } | { "kind": "flip", changed: boolean, } | { "kind": "expose", liar: number, } | { "kind": "choose", options: number, chosen: number, } | { "kind": "links", from: Array<number>, to: Array<number>, cut: boolean, } | { "kind": "draw", name: string, figure: Figure, } | { "kind": "rules", ids: Array<string>, };
-export type Requirement = { name: string, verdict: string, asks_if_reachable: boolean, event: string | null, because: string, witnesses: Array<number>, excuse: string | null, };
-export type Call = { "ask": Question } | { "change": Question } | { "offers": { questions: Array<Question>, widens: boolean, } } | { "break": Question } | { "read": Array<object | string> } | { "lies": { question: Question, message: Message, } } | { "pose": Assignment } | { "grade": [Assignment, string] } | { "solve": Assignment };
+export type What = { "kind": "input", label: Span[], } | { "kind": "decide", label: Span[], } | { "kind": "output", label: Span[], } | { "kind": "crash", forgotten: number, } | { "kind": "restart" } | { "kind": "pause", until: number, } | { "kind": "clock-step", ticks: number, } | { "kind": "timeout", timer: string, } | { "kind": "flip", changed: boolean, } | { "kind": "expose", liar: number, } | { "kind": "choose", options: number, chosen: number, } | { "kind": "links", from: Array<number>, to: Array<number>, cut: boolean, } | { "kind": "draw", name: string, figure: Figure, } | { "kind": "rules", ids: Array<string>, };
+export type Requirement = { asks_if_reachable: boolean, event: string | null, because: string, witnesses: Array<number>, name: string, status: Status, words: string, reason: string | null, };
+export type Call = { "ask": Question } | { "change": Question } | { "offers": { questions: Array<Question>, widens: boolean, } } | { "unscripted": Question } | { "read": Array<object | string> } | { "lies": { question: Question, message: Message, } } | { "pose": Assignment } | { "grade": [Assignment, string] } | { "solve": Assignment };
 export type Assignment = { name: string, text: string | null, student: string | null, };
-export type Answer = { outcome: string, headline: string, details: Array<string>, requirements: Array<string>, scope: string, is_limited: boolean, run: Run | null, };
+export type Answer = { outcome: string, headline: string, lines: Array<string>, details: Array<string>, requirements: Array<Judged>, is_limited: boolean, run: Run | null, known_bug: Question | null, };
 export type Solution = { text: string, runs: Array<Run>, };
 export type Run = { asked: Written, check: Question, found_by: Written | null, timeline: Timeline, algorithm: Algorithm, };
 export type Written = { question: Question, link: Array<string>, answer: string, options: string, events: Array<string>, };
-export type Algorithm = { name: string, source: string, broken_bound: string | null, attacks: Array<string>, rules: Array<[string, string]>, mutants: Array<Mutant>, thresholds: Array<string>, fields: Array<string>, };
+export type Algorithm = { name: string, source: string, rules: Array<[string, string]>, mutants: Array<Mutant>, thresholds: Array<string>, fields: Array<string>, };
 export type Mutant = { id: string, rules: Array<string>, text: string | null, is_offered: boolean, };
 export type Start = { chapter: string | null, exercise: string | null, slides: boolean, opening: Timeline, cards: Array<Card>, };
 export type Card = { name: string, title: string, question: string, names: Array<string>, cover: Timeline, };
@@ -96,7 +98,8 @@ export type Proof = { steps: Array<Scene>, evidence: Array<Evidence>, };
 export type Evidence = { question: Question | null, prove: string | null, verdict: string, scope: string | null, command: string, };
 export type Scene = { text: string, run: Question | null, beside: Question | null, captions: Array<string>, "same-for": string | null, at: number | null, show: Array<string>, messages: Array<string> | null, rules: Array<string>, teaches: Array<string>, view: View, generic: boolean, graph: Graph | null, table: Array<Array<string>>, challenge: Challenge | null, facts: Array<string>, };
 export type View = "processes" | "space-time" | { "tree": number };
-export type Challenge = { check: Question, verdict: string, reason: string, };
+export type Challenge = { verdict: string, reason: string, };
+export type Judged = { name: string, status: Status, words: string, reason: string | null, };
 export type Graph = { nodes: Array<Node>, edges: Array<Edge>, regions: Array<Region>, };
 export type Node = [number, number, string, Tone];
 export type Edge = [number, number, string];

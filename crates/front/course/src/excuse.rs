@@ -1,11 +1,12 @@
-//! Says why a protocol is not to blame for a requirement that fails in a run.
+//! Says why a run does not keep a requirement: which assumptions of the protocol it breaks.
 //!
-//! A reason must be true of that run: that a crash is allowed excuses nothing if nobody crashes.
+//! The [`Status`] of the requirement is the library's. This module only adds the reason, which must
+//! be true of that run: that a crash is allowed excuses nothing if nobody crashes.
 
 use quorate::Verdict;
 use quorate::experiment::Required;
 use quorate::script::Event;
-use quorate::verdict::Note;
+use quorate::verdict::{Judgment, Note, Status};
 use quorate_kernel::{Claim, Group, Links, Timing};
 use quorate_trace::{EventKind, Fault, LossCause, Trace};
 
@@ -28,22 +29,43 @@ fn reads_forgetful_disk(trace: &Trace) -> bool {
     false
 }
 
+/// Returns the reason for the status of a requirement in the run of a verdict, as a sentence.
+pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, judgment: &Judgment) -> Option<String> {
+    let required = &judgment.required;
+    let is_liveness = required.class.is_liveness();
+    let needs_reason = match judgment.status {
+        Status::Tested | Status::Proved => false,
+        // A changed rule is the likelier cause, and an assumption would distract from it.
+        Status::Violated => verdict.subject().mutant.is_none(),
+        Status::OutsideAssumption | Status::Open => true,
+        // Safety goes unexercised for the same reason as liveness, and one mention is enough.
+        Status::NotExercised => is_liveness,
+    };
+    if !needs_reason || required.asks_if_reachable {
+        return None;
+    }
+
+    match verdict.notes.iter().find(|note| matches!(note, Note::NoProposer)) {
+        Some(no_proposer) if is_liveness => Some(no_proposer.to_string()),
+        _ => broken_assumptions(verdict, trace, required),
+    }
+}
+
 /// Returns the assumptions of the protocol that the run of a verdict breaks, as a sentence.
-pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> Option<String> {
+fn broken_assumptions(verdict: &Verdict, trace: &Trace, required: &Required) -> Option<String> {
     let subject = verdict.subject();
     let (name, group) = (subject.descriptor.name, subject.group);
     let is_about = |claim: &&Claim| claim.requirement == required.name && claim.is_promise();
     let claims = Vec::from_iter(subject.descriptor.claims.iter().filter(is_about));
     let no_claim = |covers: &dyn Fn(&Claim) -> bool| !claims.iter().any(|claim| covers(claim));
-    let happens = |is_it: fn(&EventKind) -> bool| trace.events.iter().any(|one| is_it(&one.kind));
+    let happens =
+        |is_it: fn(&EventKind) -> bool| trace.events.iter().any(|event| is_it(&event.kind));
     let note = |is_it: fn(&Note) -> bool| verdict.notes.iter().find(|note| is_it(note));
-    let has_failure = trace.header.faulty.iter().any(|one| one.kind != Fault::Flip);
+    let has_failure = trace.header.faulty.iter().any(|faulty| faulty.kind != Fault::Flip);
     let is_lossy = subject.model().is_some_and(|model| model.links == Links::Lossy)
         && happens(is_fault_of_a_link);
     let is_untimely = note(|note| matches!(note, Note::BreaksSynchrony)).is_some();
     let timing = if is_untimely { Timing::Partial } else { subject.timing() };
-    let lacks_input = note(|note| matches!(note, Note::NoProposer | Note::NoInput(_)))
-        .filter(|_| required.class.is_liveness());
     let tolerates_one = |claim: &Claim| (claim.within.admits)(Group { n: u16::MAX, f: 1 });
     let timely = match no_claim(&|claim| claim.timing == Timing::Partial) {
         true => "all delays have a known bound",
@@ -63,22 +85,23 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
         (no_claim(&|claim| claim.timing >= timing), timely),
         (restarts && no_claim(&|claim| claim.restarts), "no process restarts"),
         (subject.flips > 0, "no bit flips"),
-        (is_scripted && required.class.is_liveness(), "its random choices are left to chance"),
+        (
+            is_scripted && required.class.is_liveness(),
+            "waits and coins are random, and not scripted",
+        ),
         (reads_forgetful_disk(trace), "a disk keeps what was written"),
     ];
-    let broken = Vec::from_iter(assumptions.iter().filter(|it| it.0).map(|it| it.1));
-    let assumes = |what: &str| Some(format!("For this, {name} assumes that {what}."));
+    let broken = Vec::from_iter(
+        assumptions.iter().filter_map(|(is_broken, what)| is_broken.then_some(*what)),
+    );
+    let assumes = |what: &str| Some(format!("{name} assumes that {what}."));
     let is_outside_bound = no_claim(&|claim| (claim.within.admits)(group));
     let needs_bound = || {
         let bound = claims[0].within.text;
         Some(format!("{name} needs {bound}, and here n = {} and f = {}.", group.n, group.f))
     };
-    if required.asks_if_reachable {
-        None
-    } else if claims.is_empty() {
+    if claims.is_empty() {
         (!verdict.is_promised(required)).then(|| format!("{name} never claims it."))
-    } else if let Some(note @ Note::NoProposer) = lacks_input {
-        Some(note.to_string())
     } else if has_failure && no_claim(&tolerates_one) {
         assumes("no process fails")
     } else if has_failure && no_claim(&|claim| claim.faults >= subject.faults) {
@@ -87,9 +110,7 @@ pub(crate) fn excuse(verdict: &Verdict, trace: &Trace, required: &Required) -> O
         needs_bound()
     } else if !broken.is_empty() {
         assumes(&broken.join(", and that "))
-    } else if let Some(note) = lacks_input {
-        Some(note.to_string())
-    } else if is_outside_bound {
+    } else if is_outside_bound && subject.mutant.is_none() {
         // Thresholds depend on f, so too large an f can break a run in which nobody fails.
         needs_bound()
     } else {
