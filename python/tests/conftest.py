@@ -80,10 +80,10 @@ def pytest_runtest_makereport():
     return report
 
 
-def quorate(*arguments, cwd=None):
+def quorate(*arguments, **options):
     """Runs the command `quorate`."""
     command = [QUORATE, *map(str, arguments)]
-    return subprocess.run(command, capture_output=True, text=True, cwd=cwd, check=False)
+    return subprocess.run(command, capture_output=True, text=True, check=False, **options)
 
 
 def solution_file(name):

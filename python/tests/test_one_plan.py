@@ -16,7 +16,6 @@ from dataclasses import dataclass
 import pytest
 from anonymous_grammar import source
 from conftest import ROOT, cases, quorate, rows, seeds, sized
-from lab_client import check_in_lab
 
 import quorate as q
 from quorate._loading import load
@@ -63,7 +62,8 @@ class Answer:
         return group == self.group or contains(scope.sizes, group)
 
     def __repr__(self):
-        return f"{self.way}: { {name: (self.statuses[name], self.scope(name)) for name in self.statuses} }"
+        lines = {name: (status, self.scope(name)) for name, status in self.statuses.items()}
+        return f"{self.way}: {lines}"
 
 
 def contains(sizes, group):
@@ -191,7 +191,21 @@ def test_paxos_of_the_catalogue_keeps_its_theorem(options, tmp_path):
     ),
 )
 def test_the_lab_on_the_catalogue(name, n, f):
-    assert_same(ask(name, "-n", n, "-f", f), Answer("the lab", check_in_lab(name, n, f)))
+    screen = call_lab({"ask": {"method": "run", "protocol": name, "n": n, "f": f}})
+    shown = call_lab({"ask": screen["run"]["check"]})
+
+    verdict = ask(name, "-n", n, "-f", f).verdict
+    assert words_of(shown) == words_of(verdict)
+    assert all(sizes in shown["headline"] for sizes in filter(None, [verdict["sizes"]]))
+
+
+def call_lab(call):
+    done = quorate("lab", "--call", input=json.dumps(call))
+    return json.loads(done.stdout.splitlines()[-1])["reply"]
+
+
+def words_of(verdict):
+    return {line["name"]: (line["status"], line["words"]) for line in verdict["requirements"]}
 
 
 def gallery():
@@ -294,6 +308,18 @@ def test_the_status_of_termination_in_a_run(command, status):
     verdict = json.loads(quorate("run", *command.split(), "--format", "json").stdout)
     [line] = [line for line in verdict["requirements"] if line["name"] == "termination"]
     assert line["status"] == status
+
+
+def test_a_value_that_nobody_has_proposed_exercises_validity():
+    command = "run flood-set --inputs 0,1,1 --values 3 --require validity-proposed"
+    assert quorate(*command.split()).returncode == 0
+
+
+@pytest.mark.full_size
+def test_a_group_that_no_search_takes_keeps_its_theorem():
+    narrow = ask("ben-or", "-n", 9)
+    assert narrow.statuses["termination"] == "no-violation"
+    assert narrow.proves_whole("agreement", (9, 4))
 
 
 def test_a_proof_has_no_note_on_one_run():

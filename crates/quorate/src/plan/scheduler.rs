@@ -147,11 +147,11 @@ impl Scheduler {
         self.accept(evidence);
     }
 
-    /// Takes back what the searches that have run out of work have left open. What they have
-    /// decided stays.
-    pub(super) fn forget_unfinished_searches(&mut self) {
+    /// Takes back what the searches that have stopped for this reason have left open. What they
+    /// have decided stays.
+    pub(super) fn forget_searches(&mut self, stopped: Stop) {
         for evidence in &mut self.ledger.evidence {
-            if evidence.stopped == Some(Stop::States) {
+            if evidence.stopped == Some(stopped) {
                 evidence.stopped = None;
                 evidence.findings.retain(|(_, finding)| !finding.is_open());
                 if evidence.findings.is_empty() {

@@ -149,9 +149,10 @@ fn usual_check(asked: &Experiment, theorem: &Evidence) -> Result<Option<Experime
         question = question.set(key, formula);
     }
 
-    // The weakest bound that can be proved may leave out the protocol's usual group.
+    // The weakest bound that can be proved may leave out the usual group, or its neighbours, which
+    // a check tries unless it names a group.
     let Group { n, f } = asked.group;
-    if !summary.sizes.contains(n, f) {
+    if asked.question.search.weakest_bound || !summary.sizes.contains(n, f) {
         let Some(n) = (n..n.saturating_mul(16)).find(|n| summary.sizes.contains(*n, f)) else {
             return Ok(None);
         };

@@ -37,6 +37,7 @@
 //! - The *shared* search is the one breadth-first search of a check that is saved in a checkpoint
 //!   file or divided among several machines (*hosts*).
 
+use quorate_checker::StopReason;
 use quorate_kernel::Timing;
 use quorate_kernel::any::is_no_panic;
 
@@ -65,6 +66,8 @@ pub(super) const PROBE: Work = Work::EVENT.times(20_000);
 const REPLAY_PROBE: Work = PROBE.times(16);
 /// The work of a search that ends before a smaller case would be worth its start.
 const SMALL: Work = Work::STATE.times(150_000);
+/// The work of the search for a cycle, once a random run has violated liveness.
+const CYCLE_WORK: Work = Work::seconds(0.2);
 /// The work of the last search for a question that has no other proof.
 const LAST_SEARCH: Work = Work::STATE.times(10_000_000);
 
@@ -138,6 +141,11 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
 
     // 6. The last search has no natural end, so it gets whatever the others have left.
     stages.last_search(scheduler)?;
+
+    // A theorem takes groups that no search does. Random runs have tested what it leaves open.
+    if scheduler.ledger.has_theorem() {
+        scheduler.forget_searches(Stop::Engine(StopReason::TooManyInitialConfigs));
+    }
     Ok(stages.narrow)
 }
 
@@ -242,7 +250,7 @@ impl<'a> Stages<'a> {
         }
 
         if !is_proof {
-            scheduler.forget_unfinished_searches();
+            scheduler.forget_searches(Stop::States);
         }
         Ok(())
     }
@@ -408,9 +416,12 @@ fn search_named_liveness(
         narrow.resources.sharing = None;
     }
 
-    // The first attempt soon gives way to the guided searches, or leaves them half of a budget.
+    // The first attempt soon gives way to the guided searches, or leaves them half of a budget. If
+    // random runs stall already, it only looks for a cycle, which is the better counterexample.
+    let stalls = scheduler.attempt("probe", asked, Engine::Probe, Some(PROBE))?.is_violated();
     let liveness = match asked.resources.time {
         Some(time) => Work::seconds(time.as_secs_f64() / 2.0),
+        None if stalls => CYCLE_WORK,
         None => SHORT_LIVENESS,
     };
     let search = Search { liveness: Some(liveness), ..Search::WHOLE };

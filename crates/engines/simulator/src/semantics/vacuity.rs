@@ -10,7 +10,7 @@ use quorate_kernel::{
 };
 
 /// Returns hypothetical outputs for the vacuity check: the given ones, also with all values, all
-/// process ids, or both rotated by one.
+/// process ids, or both rotated.
 ///
 /// Thus a run in which all decide 0 suggests the output 1.
 pub fn outputs_to_try<O: Renamed + Clone + Ord>(
@@ -19,19 +19,23 @@ pub fn outputs_to_try<O: Renamed + Clone + Ord>(
 ) -> Vec<O> {
     let values = (0..domain.size).map(|value| Value((value + 1) % domain.size)).collect();
     let processes = (0..group.n).map(|process| Process((process + 1) % group.n)).collect();
-    let by = [engine::renaming(Vec::new(), values), engine::renaming(processes, Vec::new())];
+    let next_value = engine::renaming(Vec::new(), values);
+    let next_process = engine::renaming(processes, Vec::new());
+
+    // The processes propose at most n values, so n rotations reach one that nobody has proposed.
+    let rotations = usize::from(domain.size).saturating_sub(1).min(usize::from(group.n));
     let mut all: Vec<O> = outputs.collect();
-    for by in by {
+    for by in std::iter::repeat_n(&next_value, rotations).chain([&next_process]) {
         let renamed = |output: &O| {
             let mut output = output.clone();
-            output.rename(&by);
+            output.rename(by);
             output
         };
         let more: Vec<O> = all.iter().map(renamed).collect();
         all.extend(more);
+        all.sort_unstable();
+        all.dedup();
     }
-    all.sort_unstable();
-    all.dedup();
     all
 }
 
