@@ -53,6 +53,7 @@ def catalogue(folder):
         "| protocol | n | states: Python, Rust | CPU time: Python, Rust | ratio |\n| - | -: | -: | -: | -: |"
     )
     for cls, name, options, settings in questions:
+        options = dict(options, no_theorem=True)
         times = 1 if options["n"] == 9 else 3
         ours, verdict = timed(lambda: q.check(classes[cls], **options), times)
         theirs, native = timed(lambda: q.check(name, threads=1, set=settings, **options), times)

@@ -16,14 +16,15 @@ import sys
 import matplotlib.pyplot as plt
 
 NETWORK = "--inputs 0,1,- --timing asynchronous --max-crashes 1"
+PAXOS = f"{NETWORK} --set start=all --max-timeouts 0 --no-theorem"
 RAFT = f"{NETWORK} --links reliable --fifo --rounds 2 --max-timeouts 1 --assume requests-first"
 
 QUESTIONS = {
-    "FloodSet, n = 8, five crashes": "check flood-set -n 8 -f 5",
+    "FloodSet, n = 8, five crashes": "check flood-set -n 8 -f 5 --no-theorem",
     "OM(2), n = 7, two traitors": "check om -n 7 -f 2",
-    "Phase King, n = 9, two traitors": "check phase-king -n 9 -f 2",
-    "Bracha, n = 4, one traitor": "check bracha -n 4 --max-timeouts 0",
-    "Paxos, two proposers, a restart": f"check paxos {NETWORK} --set start=all --max-timeouts 0",
+    "Phase King, n = 9, two traitors": "check phase-king -n 9 -f 2 --no-theorem",
+    "Bracha, n = 4, one traitor": "check bracha -n 4 --max-timeouts 0 --no-theorem",
+    "Paxos, two proposers, a restart": f"check paxos {PAXOS}",
     "Raft, two terms, a restart": f"check raft {RAFT} --require log-agreement",
     "Paxos, 100,000 random runs": "sweep paxos --runs 100000",
     "Raft, 10,000 random runs": "sweep raft --runs 10000",

@@ -12,7 +12,7 @@ set -eu
 program=$(realpath "${1:-$(dirname "$0")/../../target/release/quorate}")
 question=("${@:2}")
 ((${#question[@]})) || question=(paxos -n 7 --inputs 0,-,-,-,-,-,- --set start=all --max-timeouts 0
-    --timing asynchronous --max-crashes 0 --no-reduction --no-symmetry)
+    --timing asynchronous --max-crashes 0 --no-reduction --no-symmetry --no-theorem)
 work=$(mktemp -d)
 name=quorate-$$
 trap 'for k in 0 1 2 3 4; do ip netns del "$name-$k"; done; rm -rf "$work"' EXIT

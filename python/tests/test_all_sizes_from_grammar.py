@@ -107,7 +107,7 @@ def search(cls, proved):
         checks += sized(short=[], full=[turns])
 
     for options in checks:
-        verdict = q.check(cls, **options)
+        verdict = q.check(cls, no_theorem=True, **options)
         assert not verdict.violated, verdict
 
 

@@ -31,7 +31,7 @@ def check(write):
         source = text_of(case, *replacements) + more
         usual = WITHOUT_INPUTS if "problem, bound = None" in source else SMALL
         options = {key: value for key, value in {**usual, **options}.items() if value is not None}
-        return q.check(load(str(write(source)), None), rounds="any", **options)
+        return q.check(load(str(write(source)), None), rounds="any", no_theorem=True, **options)
 
     return check
 
@@ -413,7 +413,7 @@ class Counter(q.Protocol):
     def invariant(outputs):
         return all(p == r or a != b for (p, a), (r, b) in itertools.combinations(outputs, 2))
 """
-    verdict = q.check(load(str(write(source)), None), n=2, f=0, rounds="any")
+    verdict = q.check(load(str(write(source)), None), n=2, f=0, rounds="any", no_theorem=True)
     assert is_proved_for_all_ballots(verdict), verdict
 
 
@@ -429,7 +429,7 @@ class Asserting({load(str(write(source)), None).__name__}):
         assert {body}
 """
         protocol = load(str(write(source + more)), "Asserting")
-        verdict = q.check(protocol, rounds="any", **WITHOUT_INPUTS)
+        verdict = q.check(protocol, rounds="any", no_theorem=True, **WITHOUT_INPUTS)
         assert is_proved_for_all_ballots(verdict) if is_right else verdict.violated, verdict
 
 

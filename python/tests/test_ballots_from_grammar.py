@@ -16,6 +16,7 @@ from quorate._loading import load
 
 #: These bounds only shorten the search after a refusal. A proof covers any number of timeouts.
 OPTIONS = {"n": 2, "f": 1, "inputs": "0,-", "rounds": "any", "max_timeouts": 0, "max_crashes": 0}
+OPTIONS["no_theorem"] = True
 
 
 def answer(seed, folder):

@@ -22,6 +22,7 @@ def answer(seed, folder):
 
     # The bounds only shorten the search after a refusal. A proof covers any number of timeouts.
     options = {"n": 2, "f": 1, "max_timeouts": 2, "max_crashes": 1 if seed % 3 == 0 else 0}
+    options["no_theorem"] = True
     if protocol.problem is not None:
         options["inputs"] = "0,-"
     verdict = q.check(protocol, rounds="any", certificate=certificate, verbose=True, **options)

@@ -22,7 +22,7 @@ def check(write):
             assert source.count(old) == 1, old
             source = source.replace(old, new)
         options = {"rounds": "any", "require": "termination", "verbose": True, **options}
-        return q.check(load(str(write(source)), None), **options)
+        return q.check(load(str(write(source)), None), no_theorem=True, **options)
 
     return check
 
@@ -318,7 +318,7 @@ def test_a_counterexample_keeps_to_the_durations_of_timers(write):
     """A cycle once fired the timer of 5 s as often as that of 10 ms, which two ticks outrun."""
     protocol = load(str(write(TICKS)), None)
     options = {"n": 1, "f": 0, "max_crashes": 0, "max_timeouts": 2}
-    verdict = q.check(protocol, rounds="any", require="termination", **options)
+    verdict = q.check(protocol, rounds="any", no_theorem=True, require="termination", **options)
     assert not verdict.violated, verdict
 
 

@@ -240,7 +240,7 @@ def answer(seed, folder):
 
     # The bound only shortens the searches after a refusal.
     options = {"n": n, "f": f, "require": "termination", "max_timeouts": 0, "verbose": True}
-    verdict = q.check(load(str(file), None), rounds="any", **options)
+    verdict = q.check(load(str(file), None), rounds="any", no_theorem=True, **options)
     text = " ".join(str(verdict).split())
     most = most_ballots(source(seed), n, f, seed)
 
