@@ -198,13 +198,14 @@ pub(crate) const fn termination<P: ConsensusProblem>() -> Requirement<P> {
         source: "Coulouris et al. 2012, 15.5.1",
         class: RequirementClass::Liveness,
         monitor: Monitor::Plain(|observations, end| {
-            // Until a correct process proposes or somebody decides, there is nothing to decide.
+            // Until a correct process proposes or somebody decides, there is nothing to decide,
+            // unless a deadline has come.
             let observations = P::decisions(observations);
             let has_task = |p: Process| {
                 observations.decisions[p.index()].is_some()
                     || observations.inputs[p.index()].is_some() && end.correct(p)
             };
-            if !end.group.processes().any(has_task) {
+            if end.end_time < end.deadline && !end.group.processes().any(has_task) {
                 return Ok(());
             }
             check_termination(observations, end, |p| end.correct(p))

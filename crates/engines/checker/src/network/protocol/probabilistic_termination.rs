@@ -1,7 +1,7 @@
 //! Support for probabilistic analysis: finds the undecided processes, and adds outcome
 //! probabilities.
 
-use quorate_kernel::{Process, Protocol, Requirement};
+use quorate_kernel::{Process, Protocol, Requirement, RunEnd};
 
 use super::ProtocolInterner;
 use crate::network::model::transition::RunStatus;
@@ -37,10 +37,11 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         let all = u64::MAX >> (64 - self.question.group.n);
         let Some(termination) = termination::<P>(self.question.config) else { return 0 };
         let waits = |p: &Process| {
-            // If p is the only correct process, termination depends only on its decision.
+            // If p is the only correct process, termination depends only on its decision. The
+            // deadline makes that due even before any process has its input.
             let down = all & !(1 << p.0);
             let end = self.run_end(RunStatus { down, complete: true, ..RunStatus::default() });
-            termination.check(observations, &end).is_err()
+            termination.check(observations, &RunEnd { deadline: 0, ..end }).is_err()
         };
         let undecided = self.question.group.processes().filter(waits);
         undecided.fold(0, |set, p| set | 1 << p.0)
