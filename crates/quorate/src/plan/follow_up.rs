@@ -40,9 +40,9 @@ use super::ledger::Ledger;
 use super::scheduler::Scheduler;
 use super::{Stages, assumptions};
 use crate::engine::{Engine, NetworkRunner};
-use crate::error::Result;
+use crate::error::{Error, Result};
 use crate::evidence::{AssumptionTest, Evidence, Finding};
-use crate::experiment::{ALL_SERVED, Experiment};
+use crate::experiment::{ALL_SERVED, Experiment, Required};
 use crate::judge::{Verdict, judge, violations};
 use crate::note::Note;
 use crate::question::{Files, Question};
@@ -199,9 +199,14 @@ pub(super) fn settings(
         }
         let Some(setting) = asked.try_with(question) else { continue };
 
-        let is_whole = work_left > Work::ZERO;
-        let ledger =
-            scheduler.ask("setting", &setting, if is_whole { answer } else { a_few_runs })?;
+        // A prover may refuse another setting, which is no error in the user's question.
+        let whole = (work_left > Work::ZERO).then(|| scheduler.ask("setting", &setting, answer));
+        let (ledger, is_whole) = match whole {
+            None | Some(Err(Error::Question { .. })) => {
+                (scheduler.ask("setting", &setting, a_few_runs)?, false)
+            }
+            Some(ledger) => (ledger?, true),
+        };
         work_left = work_left.without(ledger.work());
 
         if ledger.violation().is_some() {
@@ -225,6 +230,11 @@ fn a_few_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     if asked.network.is_some() && asked.is_bounded() || asked.open_threshold().is_some() {
         return Ok(());
     }
+    // No run judges the size of quorums.
+    if asked.question.subject.require.iter().any(|name| Required::is_on_quorums(name)) {
+        return Ok(());
+    }
+
     let unlimited = asked.with_limits(&Limits::default())?;
     scheduler.run("sample", &unlimited, Engine::Sample, Some(FEW_RUNS_WORK))
 }
