@@ -70,7 +70,7 @@ def test_a_right_class_is_proved_for_all_sizes(cls, sizes):
     [pytest.param(King, "all n > 4f", marks=pytest.mark.full_size), (Flood, "all n > f")],
 )
 def test_a_plain_check_adds_the_proof_for_all_sizes(cls, sizes):
-    assert f"also proved for {sizes}" in str(q.check(cls, verbose=True))
+    assert str(q.check(cls)).startswith(f"proved for {sizes} ")
 
 
 @pytest.mark.parametrize(

@@ -32,10 +32,11 @@ def in_one_line(verdict):
 
 
 def test_a_paxos_without_rejections_terminates_without_a_bound():
-    answer = quorate("check", CASES / "right.py", "--rounds", "any", "--require", "termination")
+    options = ["--rounds", "any", "--require", "termination", "--no-theorem"]
+    answer = quorate("check", CASES / "right.py", *options)
     assert answer.returncode == 0, answer.stderr
-    assert answer.stdout.startswith("proved for all ballots, only if processes take turns")
-    assert "one process at a time keeps trying" in " ".join(answer.stdout.split())
+    assert answer.stdout.startswith("proved for all ballots: terminates if one process tries alone")
+    assert "its timeouts outlast all messages" in " ".join(answer.stdout.split())
     assert "within 2" not in answer.stdout
 
 

@@ -246,7 +246,7 @@ def answer(seed, folder):
 
     context = f"seed {seed}: the simulator needs {most} ballots\n{source(seed)}\n{verdict}"
     assert "that the proof lacks" not in text, context
-    if "only if processes take turns" not in text:
+    if "terminates if one process tries alone" not in text:
         return "not proved, and stalls" if most is None else "not proved"
 
     assert most is not None, context
