@@ -37,7 +37,9 @@ def check(file, **options):
 
 
 def test_the_paxos_of_the_guide_is_proved_for_all_ballots(paxos):
-    verdict = q.check(load(str(paxos()), None), rounds="any", no_theorem=True, **sized(short=SMALL, full={}))
+    verdict = q.check(
+        load(str(paxos()), None), rounds="any", no_theorem=True, **sized(short=SMALL, full={})
+    )
     assert verdict.proved
     assert {"ballots", "timeouts", "restarts"} <= set(verdict.unbounded)
 
@@ -54,12 +56,19 @@ WRONG = ["ignores-reports", "breaks-promise", "forgets-accepted", "lowest-ballot
 
 @pytest.mark.parametrize("name", cases(WRONG, slow=WRONG[1:]))
 def test_a_wrong_solution_gets_a_run(name):
-    assert q.check(solution(f"paxos/wrong/{name}"), rounds="any", no_theorem=True, inputs="0,1,-").violated
+    assert q.check(
+        solution(f"paxos/wrong/{name}"), rounds="any", no_theorem=True, inputs="0,1,-"
+    ).violated
 
 
 def test_a_solution_that_counts_its_ballots_is_told_of_the_opaque_ones():
     verdict = q.check(
-        solution("paxos/right/phases"), rounds="any", no_theorem=True, max_timeouts=1, budget="2s", **SMALL
+        solution("paxos/right/phases"),
+        rounds="any",
+        no_theorem=True,
+        max_timeouts=1,
+        budget="2s",
+        **SMALL,
     )
     assert "ballots" not in verdict.unbounded
     assert "no handler asks for a ballot" in str(verdict)

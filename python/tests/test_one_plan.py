@@ -215,7 +215,9 @@ def gallery():
 
 
 def names_in(file):
-    return re.findall(r"^class (\w+)\((?:q\.Protocol|(?!q\.))", file.read_text(encoding="utf-8"), re.M)
+    return re.findall(
+        r"^class (\w+)\((?:q\.Protocol|(?!q\.))", file.read_text(encoding="utf-8"), re.M
+    )
 
 
 @pytest.mark.parametrize("ways", ALL_WAYS)
@@ -242,7 +244,11 @@ def test_reported_classes(target, tmp_path):
 
 #: A command, its exit code, and patterns that its output has.
 REPORTED = [
-    ("paxos.py", 0, ["^proved safe for all n > 2f and all ballots", "^  terminates  if in the end"]),
+    (
+        "paxos.py",
+        0,
+        ["^proved safe for all n > 2f and all ballots", "^  terminates  if in the end"],
+    ),
     ("parameter.py --all-sizes", 10, ["^violated: agreement", "extra=0"]),
     ("parameter.py -n 3", 10, ["^violated: agreement", "extra=0"]),
     ("heartbeat.py --all-sizes --require termination", 12, ["faults      none"]),
@@ -291,7 +297,9 @@ def test_a_theorem_that_runs_contradict_gets_no_certificate(tmp_path):
 
 def test_the_advice_for_counting_oneself_is_not_that_for_a_dict(write):
     text = (CASES / "paxos.py").read_text().replace("2, set()", "2, {self.me}")
-    assert "use self.broadcast" in " ".join(quorate("check", write(text), "--all-sizes").stdout.split())
+    assert "use self.broadcast" in " ".join(
+        quorate("check", write(text), "--all-sizes").stdout.split()
+    )
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ use quorate_checker::StopReason;
 use quorate_kernel::any::AnyProtocol;
 use quorate_simulator::SimulatedRun;
 use quorate_simulator::watchdog::{self, GivenUp, Resource};
-use quorate_trace::Trace;
+use quorate_trace::{Outcome, Trace};
 
 use crate::engine::{NetworkRunner, repeat, run_of_plan};
 use crate::error::{Error, Result, TIME_IS_UP};
@@ -157,8 +157,25 @@ pub fn replay_within(
     let trace = trace.clone();
     watched(resources, move || {
         let evidence = Evidence::of_run(repeat(&catalogue, &trace)?, &Source::Script);
-        judge(&evidence.experiment.clone(), &[evidence])
+        let mut asked = evidence.experiment.clone();
+
+        // A trace lists all that its run has judged, but the user may have named none of it. Only
+        // then does a run hold without exercising anything.
+        if trace.footer.verdict == Outcome::Holds && names_only_the_usual(&asked)? {
+            asked.question.subject.require.clear();
+        }
+        judge(&asked, &[evidence])
     })
+}
+
+/// Returns true if an experiment would have the same requirements without naming any.
+fn names_only_the_usual(asked: &Experiment) -> Result<bool> {
+    let mut unnamed = asked.clone();
+    unnamed.question.subject.require.clear();
+
+    let usual = unnamed.requirements()?.required;
+    let named = asked.requirements()?.required;
+    Ok(usual.iter().map(|usual| usual.name).eq(named.iter().map(|named| named.name)))
 }
 
 /// Returns the scenario that gives the faults and the schedule of a trace to the protocol as it is
