@@ -90,7 +90,8 @@ pub(crate) fn question<'a>(
             traitors: ProcessSet::new(),
             crash_stop: ProcessSet::new(),
             origin: None,
-            requests: vec![(0, Vec::new())],
+            // Nobody has to decide without a proposal.
+            requests: vec![(1, vec![(0, Value(0))])],
         }],
         requirements: crate::models::named(&["termination"]),
         budget: Default::default(),
