@@ -219,7 +219,7 @@ class Grader:
         verdict = self._verdict(command, subject, options)
 
         expects_violation = passing == ["violated"]
-        if verdict.outcome not in passing:
+        if _outcome_of_exercised(verdict, subject) not in passing:
             wanted = "A violation was expected here.\n" if expects_violation else ""
             raise Failed(f"{wanted}{verdict}\n", verdict.svg)
 
@@ -298,6 +298,21 @@ class Grader:
 
         if test.is_randomised:
             self.check_coin(test, report["sweep"])
+
+
+def _outcome_of_exercised(verdict: Verdict, subject: Subject) -> str:
+    """Returns the outcome without those standard requirements that no run has exercised.
+
+    An assignment names its requirements once for all tests, and the inputs of one test may leave
+    one of them nothing to judge.
+    """
+    outcomes = {line["name"]: line["verdict"] for line in verdict.json["requirements"]}
+    untested = {name for name, outcome in outcomes.items() if outcome == "not-tested"}
+    tested = outcomes.keys() - untested - {"no-exception"}
+    of_class = {predicate.name for predicate in subject.properties}
+    if verdict.outcome != "not-tested" or not tested or not untested or untested & of_class:
+        return verdict.outcome
+    return "no-violation" if "no-violation" in outcomes.values() else "proved"
 
 
 def _result(error: Exception) -> dict[str, Any]:

@@ -203,8 +203,8 @@ def parameter(*values: Any) -> Any:
     """Declares a constant, and the values (or the `range`) for which the protocol is correct.
 
     Write it in the body of the class, as in `retries = q.parameter(1, 2, 3)`, and read it as
-    `self.retries`. The first value is the default. A check without options tries the others too,
-    and `--set NAME=VALUE` picks one.
+    `self.retries`. The first value is the default. A check tries the others too, unless
+    `--set NAME=VALUE` picks one.
 
     Raises `ProtocolError` unless there are 1 to 1,000 different ints, bools, words or `None`.
     """

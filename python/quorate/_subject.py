@@ -446,7 +446,7 @@ class Subject(Declaration):
             self._refuse_unjudged_liveness()
 
         notes = self.inspection.sources.notes_on(outcome, self._is_check)
-        if outcome == "inconclusive" and counter:
+        if outcome in ("inconclusive", "not-tested", "no-violation") and counter:
             attribute, count = counter
             if count >= SUSPICIOUS_COUNTS:
                 growth = growth_error(self, attribute, "values", count)

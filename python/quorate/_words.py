@@ -40,7 +40,10 @@ def words_of(inspection: Inspection) -> list[str]:
         elif kind in (tuple, list, set, frozenset):
             pending += thing
         elif issubclass(kind, enum.EnumMeta):
-            pending += [thing.__name__, *thing.__members__]
+            # A condition may write a member in another case, as diagrams do.
+            pending.append(thing.__name__)
+            for name in thing.__members__:
+                pending += [name, name.lower(), name.capitalize(), name.upper()]
         elif issubclass(kind, type):
             texts.add(thing.__name__)
         else:

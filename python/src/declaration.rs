@@ -58,7 +58,7 @@ pub(crate) struct Declaration {
     pub(crate) repeat_requests: bool,
     pub(crate) code_points: Vec<Point>,
     /// Whether the promises are made for every model, as an assignment demands them.
-    is_graded: bool,
+    pub(crate) is_graded: bool,
     /// The k of the resilience bound n > kf.
     resilience: u16,
     /// Whether a process can be given several inputs.

@@ -211,7 +211,8 @@ pub(crate) fn entry(
     entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.words = Some(declaration.words.iter().cloned().collect());
     entry.capabilities.declares_faults = declaration.declares_faults;
-    entry.capabilities.lists_settings_to_check = true;
+    // A test of an assignment is about one system, whatever the solution lists.
+    entry.capabilities.lists_settings_to_check = !declaration.is_graded;
     entry.capabilities.lacks_source = declaration.lacks_source;
     entry.capabilities.gives_up_after_failed_calls = !declaration.catches_failed_calls;
     entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));

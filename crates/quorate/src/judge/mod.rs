@@ -290,10 +290,9 @@ fn cut_short(evidence: &[Evidence]) -> Option<Stop> {
 
 /// Returns the weakest outcome of the requirements that count.
 fn weakest_outcome(asked: &Experiment, judgments: &[Judgment]) -> Outcome {
-    let is_alone = judgments.len() == 1;
     for outcome in WEAKEST_FIRST {
         let mut with_outcome = judgments.iter().filter(|judgment| judgment.outcome == outcome);
-        if with_outcome.any(|judgment| counts_for_verdict(asked, judgment, is_alone)) {
+        if with_outcome.any(|judgment| counts_for_verdict(asked, judgment, judgments)) {
             return outcome;
         }
     }
@@ -314,12 +313,12 @@ fn weakest_outcome(asked: &Experiment, judgments: &[Judgment]) -> Outcome {
 }
 
 /// Returns false if the outcome of a requirement is no reason to give the whole verdict that
-/// outcome. `is_alone` says whether it is the only requirement.
-fn counts_for_verdict(asked: &Experiment, judgment: &Judgment, is_alone: bool) -> bool {
+/// outcome.
+fn counts_for_verdict(asked: &Experiment, judgment: &Judgment, all: &[Judgment]) -> bool {
     let required = &judgment.required;
     let is_library = asked.capabilities.has_opaque_states();
     // The absence of panics does not make up for requirements that were not tested.
-    let says_something = !is_no_panic(required.name) || is_alone;
+    let says_something = !is_no_panic(required.name) || all.len() == 1;
 
     match judgment.outcome {
         // A standard problem has many requirements, and a protocol need not give each something to
@@ -336,6 +335,13 @@ fn counts_for_verdict(asked: &Experiment, judgment: &Judgment, is_alone: bool) -
         Outcome::Proved | Outcome::Holds => says_something,
         // A library is usually only sampled, so this is its best outcome, with the same exception.
         Outcome::NoViolation if is_library => says_something,
+        // Panics that are only tested weaken a proof of the rest, but are no test of it.
+        Outcome::NoViolation => {
+            let is_tested = |other: &Judgment| {
+                !is_no_panic(other.required.name) && other.outcome != Outcome::NotTested
+            };
+            says_something || all.iter().any(is_tested)
+        }
         _ => true,
     }
 }

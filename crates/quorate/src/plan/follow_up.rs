@@ -50,6 +50,8 @@ use crate::scope::Limits;
 use crate::task::Task;
 use crate::work::Work;
 
+/// The parameter that says how often each process is given its input.
+const EACH: &str = "each";
 /// The most combinations of parameters that are searched. The others get random runs.
 const SETTINGS_MAX: usize = 16;
 /// The most variations that are searched for the safety that is not monotone.
@@ -291,7 +293,9 @@ fn with_one_more_process(asked: &Experiment) -> Option<Question> {
 fn other_settings(asked: &Experiment) -> Vec<Question> {
     let mut questions = vec![asked.question.clone()];
     for (key, values) in asked.descriptor.ranges {
-        if asked.question.subject.set.contains_key(*key) {
+        // The number of inputs is part of the size, so a question that gives a size has fixed it.
+        let is_of_size = *key == EACH && !asked.has_variations;
+        if asked.question.subject.set.contains_key(*key) || is_of_size {
             continue;
         }
         let combinations = questions

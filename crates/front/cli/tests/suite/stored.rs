@@ -113,9 +113,10 @@ fn certificates_are_verified() {
 
 #[test]
 fn the_question_of_an_outdated_certificate_is_answered_anew() {
-    for (name, claim) in
-        [("ballots", "proved for all n > 2f and all ballots"), ("all-sizes", "proved safe for all n > 2f")]
-    {
+    for (name, claim) in [
+        ("ballots", "proved for all n > 2f and all ballots"),
+        ("all-sizes", "proved safe for all n > 2f"),
+    ] {
         let output = run_args(&["prove", "verify", &stored(&format!("e10b095d/{name}.json"))]);
         assert_begins(&output, 0, claim);
         assert!(output.out.contains("answered anew"), "{output:#?}");
