@@ -49,7 +49,8 @@ def test_a_class_gets_the_whole_theorem_and_a_certificate(tmp_path):
     certificate = tmp_path / "proof.json"
     answer = quorate("check", RIGHT, "--all-sizes", "-v", "--certificate", certificate)
     assert answer.returncode == 0, answer.stderr
-    assert answer.stdout.startswith("proved for all n > 2f and all ballots, termination only if")
+    assert answer.stdout.startswith("proved safe for all n > 2f and all ballots")
+    assert "terminates if in the end one process tries alone" in in_one_line(answer.stdout)
     assert "`promised = d, vote = (c, 0)`" in in_one_line(answer.stdout)
 
     verified = quorate("prove", "verify", certificate)
@@ -79,7 +80,7 @@ STYLES = {
     "two loops with one variable": [(PREPARE, "\n        ".join([loop("range(self.n)")] * 2))],
     "parameter": [
         (START, "    slack = q.parameter(0, 1)\n\n" + START),
-        (QUORUM, "len(self.heard) + self.slack > self.n // 2"),
+        (QUORUM, "len(self.heard) - self.slack > self.n // 2"),
     ],
 }
 
@@ -357,7 +358,7 @@ def test_a_sum_with_a_name_is_no_process_as_in_a_run(check):
 def test_termination_is_not_proved_if_a_process_may_get_no_input(check):
     """The proof is about processes with an input, and this Paxos tells nobody its decision."""
     verdict = check((START, "    optional_requests = True\n\n" + START), require="termination")
-    assert verdict.outcome == "inconclusive", verdict
+    assert verdict.violated == ["termination"], verdict
 
 
 def test_a_slow_run_of_a_large_group_is_no_counterexample(check):

@@ -41,7 +41,7 @@ def answer(seed, folder):
 @pytest.mark.parametrize("part", range(sized(short=1, full=4)))
 def test_every_state_with_four_real_ballots_lies_in_a_cut(part, tmp_path):
     # The short form has one protocol, which is proved.
-    chosen = sized(short=[10], full=seeds(short=0, full=80)[part::4])
+    chosen = sized(short=[11], full=seeds(short=0, full=80)[part::4])
     counts = collections.Counter(answer(seed, tmp_path) for seed in chosen)
     print(dict(counts))
     # Only the proofs test anything, so the grammar must not drift towards refusals.

@@ -20,12 +20,12 @@ ANSWERS = [
     ("binding/down_service.py:WithoutParameter", 10, r"^violated: read-your-write"),
     (
         "binding/hidden_rules.py:CheckThenPay --max-restarts 1",
-        0,
+        20,
         r"^proved only if an unfinished request is not",
     ),
     (
         "binding/hidden_rules.py:UnfencedLease --expect holds",
-        1,
+        20,
         r"^proved only if no process pauses",
     ),
     ("binding/hidden_rules.py:NeverAcks", 20, r"^not-tested.*self.acked is never true"),
@@ -39,7 +39,7 @@ ANSWERS = [
     ("binding/ignored.py:NoSuchMethod", 3, r"ignored.py:45: KeyValueStore has no method set"),
     ("binding/ignored.py:BugInAService", 10, r"^violated: no-exception.*FrozenInstanceError"),
     ("right_designs.py:WakesLate", 0, r"^proved: done"),
-    ("right_designs.py:CallerInACondition", 0, r"^proved.* done"),
+    ("right_designs.py:CallerInACondition", 20, r"^proved.* done"),
     ("right_designs.py:CatchesBaseException", 0, r"^proved: done"),
     ("right_designs.py:Poller", 0, r"^proved: seen"),
     ("services/counter_retry.py:Worker", 10, r"^violated: at-most-once"),

@@ -24,7 +24,7 @@ CASES = [
     (f"{UPGRADE} 'never reply != None'", 10, "violated"),
     ("check idle_is_minus_one.py:IdleIsNone -n 2", 12, "violated: no-deadlock"),
     ("check idle_is_minus_one.py:IdleIsMinusOne -n 2", 12, "violated: no-deadlock"),
-    ("check timed_ping.py -n 2 --max-crashes 0", 0, "proved only if no process pauses: accuracy"),
+    ("check timed_ping.py -n 2 --max-crashes 0", 20, "proved only if no process pauses: accuracy"),
 ]
 
 
@@ -60,8 +60,9 @@ def ask(content, condition):
         def start(self):
             self.x = content()
 
+        # No message comes, but a condition may name only what the code has.
         def on_message(self, sender, message):
-            pass
+            self.x = LEAVES
 
     return q.check(Holder, n=2, f=0, max_timeouts=0, require=f"never {condition}").outcome
 

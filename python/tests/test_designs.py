@@ -16,7 +16,7 @@ HOMEWORK = sorted(f"{file.parent.name}/{file.stem}" for file in CASES.glob("home
 
 #: The arguments of `check`, its exit code, and a pattern for what it prints.
 ANSWERS = [
-    ("own_message.py:Counter", 0, r"^proved only if messages to oneself arrive at once"),
+    ("own_message.py:Counter", 20, r"^proved only if messages to oneself arrive at once"),
     ("own_message.py:Counter --allow queue-self-messages", 10, r"^violated: no-lost-update"),
     ("own_message_at_boot.py -n 2 --max-crashes 1 --max-restarts 1", 0, r"^proved"),
     ("heartbeat_deadlock.py:Locks -n 2", 12, r"^violated: no-deadlock"),
@@ -25,10 +25,10 @@ ANSWERS = [
     ("restart_leads.py -n 2 --max-restarts 1", 12, r"^violated: finished"),
     ("vacuous.py:NeverAnswers", 20, r"^not-tested: linearizability.*no run has a response"),
     ("vacuous.py:NoMark", 20, r"^not-tested: .*uncovered.* ask \(vacuous.py:\d+, .*@q.action"),
-    ("alternation.py", 0, r"^proved only if every process makes its request"),
+    ("alternation.py", 20, r"^proved only if every process makes its request"),
     ("alternation.py --allow optional-requests", 12, r"^violated"),
-    ("choose_live.py:Server -n 1 -q", 0, r"^proved with probability 1.*--allow adversarial-coins"),
-    ("least_delay.py -n 2 --delay 8ms..10ms -v", 0, r"^proved.*takes between 8 ms and 10 ms"),
+    ("choose_live.py:Server -n 1 -q", 20, r"^proved with probability 1.*--allow adversarial-coins"),
+    ("least_delay.py -n 2 --delay 8ms..10ms -v", 20, r"^proved.*takes between 8 ms and 10 ms"),
     ("least_delay.py -n 2", 10, r"^violated"),
     ("request_time.py -n 1 --request p0@20ms=0", 2, r"lets each request come at any time"),
     ("equal_results.py -n 1", 0, r"^proved: linearizability"),
@@ -40,7 +40,7 @@ ANSWERS = [
     ("resend.py:Partial -n 2", 0, r"^proved"),
     (
         "../designs/tombstones.py:Repaired -v",
-        0,
+        20,
         r"^proved only if no message is duplicated.*for any .*restarts",
     ),
 ]
@@ -55,7 +55,8 @@ def test_a_case_gets_its_right_answer(arguments, code, pattern):
     if done.stdout.startswith("proved") and "-v" not in arguments.split():
         # Only what can change the reader's decision takes more than six lines.
         has_extras = re.search(r"^  (for any|uncovered|proved  +in all) ", done.stdout, re.M)
-        assert len(done.stdout.splitlines()) <= (6 if has_extras else 8), done.stdout
+        lines = [line for line in done.stdout.splitlines() if not line.startswith("  to accept")]
+        assert len(lines) <= (6 if has_extras else 8), done.stdout
 
 
 @pytest.mark.parametrize("name", cases(DESIGNS, slow=[it for it in DESIGNS if it != "tombstones"]))

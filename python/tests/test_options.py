@@ -108,6 +108,7 @@ def test_a_checkpoint_is_searched_anew_after_an_edit(write, tmp_path):
     """The saved states are those of the old code, and once gave a proof for the new one."""
     file = write(COUNTS)
     command = ["check", file, "-n", "2", "--max-timeouts", "0", "--checkpoint", tmp_path / "saved"]
+    command += ["--set", "step=1"]
     assert check(*command, "--budget", "0s")[0] == 20
     assert check(*command)[1]["verdict"] == "proved"
 
@@ -123,8 +124,9 @@ def test_naming_a_default_still_tries_the_other_settings(default, write):
     assert verdict["verdict"] == "violated", error
 
 
-def test_a_short_verdict_names_a_parameter_that_was_not_varied(write):
-    assert "only step=1" in quorate("check", write(COUNTS), "-n", "2").stdout
+def test_naming_the_size_still_tries_the_other_settings(write):
+    done = quorate("check", write(COUNTS), "-n", "2")
+    assert done.returncode == 10 and "step=2" in done.stdout
 
 
 def test_restarts_can_be_asked_of_a_class_without_durable_state(write):
@@ -233,6 +235,7 @@ def test_pauses_are_not_blamed_for_a_bug_beyond_the_bound(write):
     assert (verdict["verdict"], verdict["only_if"]) == ("proved", []), error
 
 
-def test_a_proof_for_any_rounds_names_a_parameter_that_was_not_varied(write):
+def test_a_proof_for_any_rounds_tries_the_other_settings(write):
     source = COUNTS.replace("q.Protocol)", "q.Protocol, n=2)")
-    assert "step=1" in quorate("check", write(source), "--rounds", "any").stdout
+    done = quorate("check", write(source), "--rounds", "any")
+    assert done.returncode == 10 and "step=2" in done.stdout

@@ -18,10 +18,10 @@ CASES = [
     ("check messages_in_rounds.py -n 3 -f 1", 3, "Leave out messages"),
     ("check safra.py:NeverBlack", 10, "violated: quiet"),
     ("explain safra.py:Right", 0, "quiet"),
-    ("check redlock.py:Forgets", 0, "--max-restarts 1"),
+    ("check redlock.py:Forgets", 20, "--max-restarts 1"),
     ("check ricart.py:BothDefer", 12, "violated: no-deadlock"),
     ("check ricart.py:NoClockMerge", 10, "violated: mutex"),
-    ("check ricart.py:Right -n 3", 0, "proved only if no message is duplicated: mutex"),
+    ("check ricart.py:Right -n 3", 20, "proved only if no message is duplicated: mutex"),
 ]
 SLOW_CASES = ["check one_input_each.py"]
 
@@ -135,7 +135,8 @@ def test_a_plain_check_tries_the_declared_values_of_a_parameter():
         def invariant(self):
             return self.count <= self.limit
 
-    assert q.check(Limited, n=1).proved
+    assert q.check(Limited, n=1, set={"limit": 25}).proved
+    assert q.check(Limited, n=1).violated
     assert q.check(Limited, n=1, set={"limit": 19}).violated
     assert "limit=2" in str(verdict := q.check(Limited)) and verdict.violated
 

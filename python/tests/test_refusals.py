@@ -259,7 +259,7 @@ def test_an_endless_counter_is_named_with_its_line(write):
     [line] = [number for number, text in enumerate(lines, 1) if text.endswith("# here")]
 
     verdict = q.check(load(str(path), "P"), n=2, f=1)
-    assert verdict.outcome == "inconclusive"
+    assert verdict.outcome == "not-tested"
     assert f"values so far. Bound it, or set max_timeouts=. See line {line}." in str(verdict)
 
 

@@ -78,7 +78,7 @@ def test_an_invariant_gets_any_restarts_beside_liveness():
 
 def test_a_search_with_fewer_restarts_says_so():
     text = " ".join(str(q.check(CountsBoots, n=2, f=1, max_restarts="any", verbose=True)).split())
-    assert "1 restart" in text.partition("not proved termination")[2]
+    assert "1 restart" in text.partition("tested termination")[2].partition("tested")[0]
 
 
 def test_too_many_draws_at_boot_prove_nothing():

@@ -57,7 +57,8 @@ def test_with_rejections_it_decides_within_two_ballots(check):
     for_named_inputs = check(REJECTS, inputs=sized(short="0,0", full="0,0,0"), **SMALL)
     for verdict in for_all_inputs, for_named_inputs:
         assert verdict.proved, verdict
-        assert [known["name"] for known in verdict.assumptions if known["needed"]] == ["turns"]
+        assert not any(known["needed"] for known in verdict.assumptions)
+        assert "turns" in [known["name"] for known in verdict.assumptions]
 
     assert "decides within 2 ballots" in in_one_line(for_named_inputs)
 

@@ -258,7 +258,7 @@ def test_a_condition_may_be_missed_and_is_fair_once_it_stays_true():
         def eventually_always_seen(self):
             return self.has_seen
 
-    assert q.check(Waiter, n=1).proved
+    assert q.check(Waiter, n=1, set={"stays_on": True}).proved
     assert q.check(Waiter, set={"stays_on": False}).violated == ["seen"]
 
 
@@ -284,7 +284,7 @@ def test_two_handlers_that_wait_for_each_other_are_a_deadlock():
         def is_final(self):
             return not self.suspended()
 
-    assert q.check(User, n=2).proved
+    assert q.check(User, n=2, set={"is_ordered": True}).proved
     assert q.check(User, set={"is_ordered": False}).violated == ["no-deadlock"]
 
 
@@ -311,7 +311,7 @@ def test_only_an_exception_of_ones_own_class_reaches_the_caller():
         def eventually_always_told(self):
             return self.size == 7
 
-    assert q.check(Writer, n=1).proved
+    assert q.check(Writer, n=1, set={"how": "full"}).proved
     verdict = q.check(Writer, set={"how": "bug"})
     assert "no-exception" in verdict.violated and "KeyError" in verdict.traceback
 
@@ -363,7 +363,7 @@ def test_a_lease_that_expires_needs_a_fencing_token():
                 await self.lease.release()
 
     assert q.check(Holder, set={"checks": False}).violated == ["in-order"]
-    assert q.check(Holder, n=2).proved
+    assert q.check(Holder, n=2, set={"checks": True}).proved
 
 
 @pytest.mark.full_size
