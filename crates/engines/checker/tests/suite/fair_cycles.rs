@@ -23,7 +23,8 @@ fn counterexample_lengths(
     found.counterexamples.first().map(|counterexample| {
         let steps = counterexample.run.steps.len();
         let cycle = counterexample.run.cycle_start.unwrap_or(steps);
-        (cycle, steps - cycle)
+        // The first step is the proposal, which is no edge.
+        (cycle - 1, steps - cycle)
     })
 }
 
