@@ -155,8 +155,8 @@ pub enum Note {
     #[display("Links between correct processes are cut for ever, so no progress is promised.")]
     LastingPartition,
     #[display(
-        "Every random choice has the same result in this run, but progress is promised only if they \
-        are random."
+        "Every random choice has the same result in this run, but progress is promised only if \
+        they are random."
     )]
     FixedChoices,
     #[display("With a traitor, a crash counts as a traitor that falls silent: {_0}.")]

@@ -30,7 +30,6 @@ use quorate_kernel::any::is_no_panic;
 
 use super::bounds::inputs_of_proposers;
 use super::scheduler::Scheduler;
-use super::theorem::CALM_WORK;
 use crate::ballot_refusals::ADVICE_ON_OUTPUTS;
 use crate::engine::{Engine, NetworkRunner, TERMINATION};
 use crate::error::Result;
@@ -43,6 +42,8 @@ use crate::scope::{Limit, Limits};
 use crate::task::Task;
 use crate::work::Work;
 
+/// The work of the run without faults. Only a run that stalls, or a large group, needs much of it.
+pub(super) const CALM_WORK: Work = Work::seconds(2.0);
 /// The work of all searches together, if the question leaves the rounds open.
 const USUAL_WORK: Work = Work::seconds(4.0);
 /// The same if it asks for any number of rounds.

@@ -6,18 +6,15 @@
 
 use quorate_kernel::Group;
 
+use super::Stages;
 use super::scheduler::Scheduler;
-use super::{Stages, theorem};
+use super::theorem::{self, work_of_prover};
 use crate::engine::Engine;
 use crate::error::{Result, refuse};
 use crate::evidence::Evidence;
 use crate::experiment::{Experiment, Required};
 use crate::note::Note;
 use crate::question::{Files, Question};
-use crate::work::Work;
-
-/// The work of the prover, without a budget.
-const ASKED_WORK: Work = Work::seconds(60.0);
 
 /// The keys that mean the same in every group.
 const GENERAL_KEYS: [&str; 18] = [
@@ -40,11 +37,6 @@ const GENERAL_KEYS: [&str; 18] = [
     "all-sizes",
     "weakest-bound",
 ];
-
-/// Returns the work that a prover gets. A budget replaces the limit.
-pub(super) fn work_of_prover(asked: &Experiment) -> Option<Work> {
-    asked.deadline().is_none().then_some(ASKED_WORK)
-}
 
 /// Answers a question about all sizes. `answer` is the plan of any question, and `check_group` has
 /// the stages that follow the theorem in a plain check.

@@ -11,6 +11,7 @@ use quorate_catalogue::coverage::Covered;
 use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
 
+use super::ballots::CALM_WORK;
 use super::breadth_first::briefly;
 use super::guided;
 use super::scheduler::Scheduler;
@@ -25,6 +26,8 @@ use crate::scope::Limits;
 use crate::task::Task;
 use crate::work::Work;
 
+/// The work of a theorem that is asked for, without a budget.
+const ASKED_WORK: Work = Work::seconds(60.0);
 /// The work of a theorem that nobody has asked for, unless there is a larger budget.
 const USUAL_WORK: Work = Work::seconds(4.0);
 /// The same if a search has answered the question already.
@@ -33,8 +36,6 @@ const FURTHER_WORK: Work = Work::seconds(0.3);
 const ROUNDS_WORK: Work = Work::seconds(0.2);
 /// The work of the random runs.
 const SAMPLE_WORK: Work = Work::seconds(0.1);
-/// The work of the run without faults. Only a run that stalls, or a large group, needs much of it.
-pub(super) const CALM_WORK: Work = Work::seconds(2.0);
 
 /// Tries a theorem that covers a question about one group. If there is none, the ledger stays as it
 /// is.
@@ -79,6 +80,11 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     Ok(())
 }
 
+/// Returns the work of a theorem that is asked for. A budget replaces the limit.
+pub(super) fn work_of_prover(asked: &Experiment) -> Option<Work> {
+    asked.deadline().is_none().then_some(ASKED_WORK)
+}
+
 /// Returns false if no prover could say anything about a question, or it asks for a search.
 fn may_have_theorem(asked: &Experiment) -> Result<bool> {
     let has_prover = cfg!(feature = "all-sizes")
@@ -111,8 +117,8 @@ fn without_limits(asked: &Experiment) -> Result<Experiment> {
     asked.with_limits(&Limits::default())
 }
 
-/// Gives a theorem to the ledger, as far as real runs leave it standing. `asked` is a question about
-/// one group that it covers, and `first` has the [`first_runs`] of that group.
+/// Gives a theorem to the ledger, as far as real runs leave it standing. `asked` is a question
+/// about one group that it covers, and `first` has the [`first_runs`] of that group.
 pub(super) fn accept_with_runs(
     scheduler: &mut Scheduler,
     asked: &Experiment,

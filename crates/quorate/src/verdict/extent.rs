@@ -435,7 +435,7 @@ impl Extent {
     }
 }
 
-/// Returns the sizes that each of the proofs covers, unless that is only the group of a plain check.
+/// Returns the sizes that all proofs cover, unless that is only the group of a plain check.
 fn sizes_of_all(asked: &Experiment, proofs: &[Proof<'_>]) -> Option<Sizes> {
     let sizes = proofs.first()?.covered.start.sizes?;
     let is_one_size = sizes == Sizes::exactly(asked.group.n, asked.group.f);

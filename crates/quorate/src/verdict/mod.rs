@@ -459,8 +459,8 @@ impl Report {
         false
     }
 
-    /// Returns true for a run whose script gives every random choice the same result, and that still
-    /// makes such choices in its second half. Liveness usually rests on their being random.
+    /// Returns true for a run whose script gives every random choice the same result, and that
+    /// still makes such choices in its second half. Liveness usually rests on their being random.
     fn has_endless_fixed_choices(&self) -> bool {
         let Some(run) = self.run.as_ref().filter(|_| self.asked.task == Task::Run) else {
             return false;

@@ -3,8 +3,8 @@
 use crate::program::{ProgramOutput, quorate, run_printed, temp_folder};
 
 /// The command line of a Paxos search of 133,291 states, of which a few thousand fit in 1 MB.
-const PAXOS_CHECK: &str = "check paxos --no-theorem -n 3 --inputs 0,1,- --set start=all --timing asynchronous \
-                        --max-timeouts 0 --max-crashes 1 --assume requests-first --threads 1";
+const PAXOS_CHECK: &str = "check paxos --no-theorem -n 3 --inputs 0,1,- --set start=all \
+    --timing asynchronous --max-timeouts 0 --max-crashes 1 --assume requests-first --threads 1";
 
 /// Returns the fields of a JSON verdict that must be the same whether or not the search was
 /// interrupted and resumed.
@@ -66,7 +66,8 @@ fn resumed_search_matches_an_uninterrupted_one() {
 fn signal_checkpoints_the_search() {
     use std::process::{Command, Stdio};
     let folder = temp_folder("kept-signal");
-    let question = "check paxos --no-theorem -n 3 --set start=all --timing asynchronous --max-timeouts 2 --max-crashes 2";
+    let question = "check paxos --no-theorem -n 3 --set start=all --timing asynchronous \
+        --max-timeouts 2 --max-crashes 2";
     for (signal, bit) in [("INT", 1), ("TERM", 14)] {
         let path = folder.join(signal).display().to_string();
         let child = Command::new(env!("CARGO_BIN_EXE_quorate"))

@@ -11,7 +11,7 @@ use crate::all_sizes::ballots::{have_all_inputs, visit_unproved};
 use crate::engine::TERMINATION;
 use crate::error::Result;
 use crate::evidence::Evidence;
-use crate::plan::sizes::work_of_prover;
+use crate::plan::theorem::work_of_prover;
 use crate::question::{Max, Method, Question};
 
 /// The largest group for which the proof for all ballots of one size is worth trying.

@@ -19,7 +19,7 @@ use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Source};
 use crate::experiment::Required;
 use crate::note::Note;
-use crate::plan::sizes::work_of_prover;
+use crate::plan::theorem::work_of_prover;
 use crate::question::{Method, Question, SEARCHED_MAX};
 use crate::statistics::SizeStatus;
 
@@ -137,8 +137,8 @@ impl Finder<'_> {
         Ok(Smallest { violations, open, proved })
     }
 
-    /// Looks for a counterexample at a size that misses the weakest bound by one process. Such a run
-    /// shows that the bound is tight, and does not just reflect a weakness of the prover.
+    /// Looks for a counterexample at a size that misses the weakest bound by one process. Such a
+    /// run shows that the bound is tight, and does not just reflect a weakness of the prover.
     fn show_tightness(&mut self, sizes: Sizes, theorem: &mut Evidence) -> Result<()> {
         if sizes.bound == Resilience::ANY && sizes.is_odd.is_none() {
             theorem.notes.push(Note::NoWeakerBound);
