@@ -15,7 +15,7 @@ use super::ballots::CALM_WORK;
 use super::breadth_first::briefly;
 use super::guided;
 use super::scheduler::Scheduler;
-use super::unbounded::PROBE;
+use super::unbounded::{PROBE, find_shallow_bugs};
 use crate::engine::{Engine, RoundsRunner, TERMINATION};
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Finding, Source, Stop};
@@ -52,6 +52,15 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
         return Ok(());
     }
 
+    // A mutant is made to have a bug, and a proof about ballots takes a second to fail.
+    if is_plain_mutant_with_ballots(asked) {
+        let ledger = scheduler.ask("first search", asked, find_shallow_bugs)?;
+        if ledger.violation().is_some() {
+            scheduler.adopt(ledger.evidence);
+            return Ok(());
+        }
+    }
+
     let usual = asked.resources.time.map_or(USUAL_WORK, Work::of_proofs_within).max(USUAL_WORK);
     let work = if is_answered { FURTHER_WORK } else { usual };
     let mut theorem = match scheduler.attempt("theorem", asked, Engine::Theorem, Some(work)) {
@@ -78,6 +87,14 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     let Evidence { notes, stopped, .. } = theorem;
     scheduler.accept(Evidence { notes, stopped, ..Evidence::new(asked) });
     Ok(())
+}
+
+fn is_plain_mutant_with_ballots(asked: &Experiment) -> bool {
+    let is_plain = asked.task == Task::Check
+        && asked.question.subject.require.is_empty()
+        && asked.clocks().is_none()
+        && !asked.is_bounded();
+    is_plain && asked.mutant.is_some() && asked.code.anonymous.is_some()
 }
 
 /// Returns the work of a theorem that is asked for. A budget replaces the limit.

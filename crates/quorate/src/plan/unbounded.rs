@@ -90,9 +90,7 @@ struct Stages<'a> {
 /// Combines the engines. Returns the experiment of the breadth-first search, if there is one.
 pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
     let runner = NetworkRunner::new(asked)?;
-    // A protocol may turn its default search off. `may_deepen` is true if it leaves the bounds of
-    // that search to the plan.
-    let mut is_searchable = asked.descriptor.search.enabled || may_deepen(asked);
+    let mut is_searchable = allows_search(asked);
     if is_searchable {
         // Beside a theorem, random runs are enough for what no search can take.
         match runner.check_searchable() {
@@ -115,19 +113,11 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
         }
     }
 
-    let mut stages =
-        Stages { asked, is_searchable, narrow: None, has_monotone: !runner.monotone().is_empty() };
-    if is_searchable && asked.everyone().n <= SEARCHED_MAX {
-        stages.narrow = Some(first_experiment(asked)?);
-    }
+    let stages = Stages::new(asked, &runner, is_searchable)?;
 
     // 2. A few random runs and a small search find most bugs, each with its shortest run.
-    stages.first_search(scheduler)?;
-
     // 3. Thousands of random runs find the bugs that need more faults than that search has had.
-    if is_unanswered(&scheduler.ledger) {
-        guided::sample(scheduler, asked)?;
-    }
+    stages.find_shallow_bugs(scheduler)?;
 
     // 4. Brief random runs of the variations find most bugs that need other parameters.
     // 5. The proof comes before the long guided searches, so that the user sees it early. Those run
@@ -149,6 +139,18 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     Ok(stages.narrow)
 }
 
+/// Makes only the first stages of [`check`], which cost less than a theorem.
+pub(super) fn find_shallow_bugs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    let runner = NetworkRunner::new(asked)?;
+    let is_searchable = allows_search(asked) && runner.check_searchable().is_ok();
+    Stages::new(asked, &runner, is_searchable)?.find_shallow_bugs(scheduler)
+}
+
+/// A protocol may turn its default search off, or leave the bounds of that search to the plan.
+fn allows_search(asked: &Experiment) -> bool {
+    asked.descriptor.search.enabled || may_deepen(asked)
+}
+
 /// Returns the narrow experiment. Partial synchrony is searched as asynchrony, which has all of its
 /// runs in fewer states.
 fn first_experiment(asked: &Experiment) -> Result<Experiment> {
@@ -156,6 +158,22 @@ fn first_experiment(asked: &Experiment) -> Result<Experiment> {
 }
 
 impl<'a> Stages<'a> {
+    fn new(asked: &'a Experiment, runner: &NetworkRunner<'_>, is_searchable: bool) -> Result<Self> {
+        let mut narrow = None;
+        if is_searchable && asked.everyone().n <= SEARCHED_MAX {
+            narrow = Some(first_experiment(asked)?);
+        }
+        Ok(Self { asked, is_searchable, narrow, has_monotone: !runner.monotone().is_empty() })
+    }
+
+    fn find_shallow_bugs(&self, scheduler: &mut Scheduler) -> Result<()> {
+        self.first_search(scheduler)?;
+        if is_unanswered(&scheduler.ledger) {
+            guided::sample(scheduler, self.asked)?;
+        }
+        Ok(())
+    }
+
     /// Makes a probe and a narrow search, and then looks for a deadlock. Without a narrow
     /// experiment, it only tries the search for networks with few links.
     fn first_search(&self, scheduler: &mut Scheduler) -> Result<()> {
