@@ -49,4 +49,6 @@ def words_of(inspection: Inspection) -> list[str]:
         else:
             pending.append(kind)
 
+    # No attribute ever holds a docstring, whose prose may have just the word that was meant.
+    texts -= {function.__doc__ for function in inspection.functions}
     return sorted({word for text in texts for word in re.findall(r"\w+", text)})

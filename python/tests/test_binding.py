@@ -385,5 +385,6 @@ def test_another_setting_is_not_called_proved_if_it_needs_a_further_rule(write):
         """
     )
     answer = quorate("check", file, "-v")
-    assert "Another setting is proved only if no message is duplicated" in answer.stdout
+    assert answer.returncode == 20
+    assert answer.stdout.startswith("proved only if no message is duplicated")
     assert "--set mode=add" in answer.stdout

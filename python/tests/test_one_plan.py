@@ -282,6 +282,58 @@ def test_reported_cases(command, code, patterns):
         assert re.search(pattern, output, re.M), output
 
 
+def changed_paxos(write, *replacements):
+    text = (CASES / "paxos.py").read_text()
+    for old, new in replacements:
+        assert old in text
+        text = text.replace(old, new)
+    return write(text)
+
+
+@pytest.mark.full_size
+def test_a_theorem_does_not_hide_the_last_of_many_settings(write):
+    parameter = ("    def start(", "    slack = q.parameter(range(20))\n\n    def start(")
+    quorum = ("len(self.voters) >", "len(self.voters) + (self.slack == 19) >")
+    done = quorate("check", changed_paxos(write, parameter, quorum))
+    assert done.returncode == 10 and "slack=19" in done.stdout, done.stdout
+
+
+def test_a_search_does_not_hide_the_last_of_many_settings():
+    class Hasty(q.Rounds):
+        slack = q.parameter(range(20))
+
+        def rounds(self):
+            return self.f + (self.slack != 19)
+
+        def start(self, value):
+            self.seen = {value}
+
+        def send(self, round):
+            return self.seen
+
+        def receive(self, round, inbox):
+            self.seen = self.seen.union(*inbox.values())
+            if round == self.last:
+                self.decide(min(self.seen))
+
+    verdict = q.check(Hasty)
+    assert verdict.violated == ["agreement"] and "slack=19" in str(verdict)
+
+
+def test_a_timeout_that_only_fast_messages_beat_violates_termination(write):
+    file = changed_paxos(write, ('"retry", 100', '"retry", 15'))
+    done = quorate("check", file, "--timing", "partial", "--require", "termination")
+    assert done.returncode == 12 and "faults      none" in done.stdout, done.stdout
+
+
+def test_a_word_of_a_docstring_is_no_value(write):
+    text = (CASES / "roles.py").read_text()
+    text = re.sub(r"(    def start.*\n)", r'\1        """The boss is elected."""\n', text)
+    assert "boss" in text
+    done = quorate("check", write(text), "--require", "never role = boss")
+    assert done.returncode == 20 and "no such word" in done.stdout, done.stdout
+
+
 def test_a_refusal_comes_before_any_search():
     verdict = q.check(load(str(CASES / "p01_nack.py"), None), all_sizes=True, verbose=True)
     assert verdict.outcome == "inconclusive"

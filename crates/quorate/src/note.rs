@@ -385,8 +385,6 @@ pub enum Note {
     VariationProved(Box<Question>),
     #[display("The verdict does not cover every value that is listed for a parameter.")]
     SettingUnproved(Box<Question>),
-    #[display("Another setting is proved only if {}.", assumed(*_0))]
-    VariationProvedOnlyIf(Assumption, Box<Question>),
 
     // These notes are about random runs.
     #[display("The failing run of seed {seed} was minimised: from {} faults and {} requests to {} \
@@ -591,7 +589,6 @@ impl Note {
             Self::OnlyQuorums => "To check the protocol for one size, use -n and -f.".into(),
             Self::Unserved(_, question)
             | Self::SmallerCaseProved { question, .. }
-            | Self::VariationProvedOnlyIf(_, question)
             | Self::SettingUnproved(question)
             | Self::OtherSizeMayBreak(_, question) => format!("See: {}", question.command()),
             _ => return None,
@@ -639,7 +636,6 @@ impl Note {
             | Self::Unreached { .. }
             | Self::Unserved(..)
             | Self::NoFinalStates(_)
-            | Self::VariationProvedOnlyIf(..)
             | Self::Stalls(_)
             | Self::RunsMade { .. }
             | Self::SeedsMissing { .. }

@@ -63,7 +63,7 @@ pub(crate) enum Engine {
     #[display("random runs")]
     Sample,
     /// The simulator makes one run in which nothing fails, and every message is timely.
-    #[display("run without faults")]
+    #[display("runs without faults")]
     Calm,
     /// A prover tries a theorem for all sizes.
     #[display("proof for all sizes")]
@@ -155,7 +155,7 @@ impl<'e> Worker<'e> {
             Engine::Probe => Ok(network()?.probe(work.unwrap_or_default())),
             Engine::Sample if experiment.network.is_none() => rounds()?.sample(*work),
             Engine::Sample => network()?.sample(work.unwrap_or_default()),
-            Engine::Calm => network()?.calm_run(work.unwrap_or_default()),
+            Engine::Calm => network()?.calm_runs(work.unwrap_or_default()),
             Engine::Theorem => all_sizes::prove(experiment, *work),
             Engine::Rounds => rounds()?.search(*work),
             Engine::Search(search) => network()?.search(*search, *work),

@@ -100,29 +100,45 @@ impl NetworkRunner<'_> {
         self
     }
 
-    /// Makes the run in which nothing fails and every message is timely, unless that needs more
-    /// `work`. If each process has an output in the end, the run counts as a test of every
-    /// requirement.
-    pub(super) fn calm_run(&self, work: Work) -> Result<Evidence> {
+    /// Makes runs in which nothing fails and every message is timely.
+    pub(super) fn calm_runs(&self, work: Work) -> Result<Evidence> {
         let mut plan = self.plan()?;
         plan.link_model.slow = Probability::NEVER;
         plan.gst = 0;
+        let mut evidence = self.calm_run(&plan, work);
+        if evidence.is_violated() || evidence.stopped.is_some() || !self.judges_liveness() {
+            return Ok(evidence);
+        }
 
+        // A timeout that is a little too short shows only if the messages take as long as they may.
+        let (_, longest) = plan.link_model.delay_ticks;
+        plan.link_model.delay_ticks = (longest, longest);
+        let slowest = self.calm_run(&plan, work);
+        if slowest.is_violated() {
+            return Ok(slowest.after(evidence.work));
+        }
+        evidence.stopped = slowest.stopped;
+        Ok(evidence.after(slowest.work))
+    }
+
+    /// Makes one of those runs, unless it needs more `work`. If each process has an output in the
+    /// end, the run counts as a test of every requirement.
+    fn calm_run(&self, plan: &RunPlan, work: Work) -> Evidence {
         let events_max = work.count_of(self.event_work());
         let CheckedRun { outcome, violations, .. } =
-            self.simulator().run_until(&plan, events_max, self.experiment.deadline());
+            self.simulator().run_until(plan, events_max, self.experiment.deadline());
         let mut evidence = Evidence::new(self.experiment);
         evidence.work = self.event_work().times(outcome.events);
 
         if outcome.truncated {
             evidence.stopped = self.experiment.is_time_up().then_some(Stop::TIME);
         } else if let Some(&(index, _)) = violations.first() {
-            evidence.findings.push(self.violation(&plan, index, Source::Calm));
+            evidence.findings.push(self.violation(plan, index, Source::Calm));
         } else if outcome.done_at.is_some() {
             let required = self.required.iter();
             evidence.findings.extend(required.map(|required| (*required, Finding::Sampled)));
         }
-        Ok(evidence)
+        evidence
     }
 
     /// Refuses a number of rounds for a protocol whose runs end at a time.

@@ -31,7 +31,7 @@
 //!   parameters such values.
 
 use quorate_kernel::any::NO_DEADLOCK;
-use quorate_kernel::{Assumption, Faults, Group, Links};
+use quorate_kernel::{Faults, Group, Links};
 use quorate_trace::Outcome;
 
 use super::bounds::with_one_parameter_changed;
@@ -54,6 +54,9 @@ use crate::work::Work;
 const EACH: &str = "each";
 /// The most combinations of parameters that are searched. The others get random runs.
 const SETTINGS_MAX: usize = 16;
+/// The most combinations that get random runs beside a proof, and the work of those runs.
+const SAMPLED_SETTINGS_MAX: usize = 1_000;
+const SAMPLED_SETTINGS_WORK: Work = Work::seconds(5.0);
 /// The most variations that are searched for the safety that is not monotone.
 const UNSATURATED_MAX: usize = 4;
 /// The work after which no further variation is searched.
@@ -163,25 +166,61 @@ pub(super) fn variations(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     Ok(())
 }
 
-/// Checks the other values that the protocol lists for its parameters, by the plan `answer`. This
-/// is for the questions whose searches have not varied them.
+/// Checks the other values that the protocol lists for its parameters, by the plan `answer`, as far
+/// as the searches have not varied them.
 pub(super) fn settings(
     scheduler: &mut Scheduler,
     asked: &Experiment,
     answer: Stages,
 ) -> Result<()> {
     let ledger = &scheduler.ledger;
+    if !asked.has_open_settings || !ledger.is_clean() {
+        return Ok(());
+    }
+
     let are_varied = asked.has_variations
         && matches!(asked.task, Task::Check | Task::Guided(_))
         && (asked.network.is_none() || !asked.is_bounded())
         && !ledger.has_theorem();
-    if !asked.has_open_settings || are_varied || !ledger.is_clean() {
+    let are_asked = asked.capabilities.lists_settings_to_check || asked.task == Task::AllSizes;
+    // Without a proof, the guided searches have drawn among all values, and nothing is claimed.
+    if are_varied && !(are_asked && ledger.is_proved()) {
         return Ok(());
     }
 
+    let searched = other_settings(asked);
+    let mut sampled = combinations(asked, SAMPLED_SETTINGS_MAX);
+    sampled.retain(|other| searched.iter().all(|known| known.subject.set != other.subject.set));
+
+    let mut unproved = None;
+    if !are_asked && !ledger.has_theorem() {
+        unproved = searched.first().cloned();
+        sampled.clear();
+    } else if !are_varied {
+        unproved = prove_settings(scheduler, asked, searched, are_asked, answer)?;
+    }
+    if scheduler.ledger.violation().is_some() {
+        return Ok(());
+    }
+
+    if let Some(question) = unproved.as_ref().or(sampled.first()) {
+        let note = Note::SettingUnproved(Box::new(question.bare()));
+        scheduler.accept(Evidence::of_note(asked, note));
+    }
+    sample_settings(scheduler, asked, sampled)
+}
+
+/// Tries for each of the `settings` what has been shown for the question, until one has a
+/// counterexample. Returns the first for which less is shown.
+fn prove_settings(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    settings: Vec<Question>,
+    are_asked: bool,
+    answer: Stages,
+) -> Result<Option<Question>> {
     // Unless the user has asked for them, other settings must not multiply the time of a check.
-    let are_asked = asked.capabilities.lists_settings_to_check || asked.task == Task::AllSizes;
-    let is_worthwhile = are_asked || ledger.has_theorem();
+    let ledger = &scheduler.ledger;
     let mut work_left = if are_asked {
         scaled(asked, VARIATIONS_WORK).max(ledger.work()).times(2)
     } else if ledger.work() <= CHEAP_THEOREM_WORK {
@@ -192,14 +231,12 @@ pub(super) fn settings(
 
     let first = judge(asked, &ledger.evidence)?;
     let mut unproved = None;
-    for mut question in other_settings(asked) {
+    for mut question in settings {
         question.files = Files::default();
-        let note = Note::SettingUnproved(Box::new(question.bare()));
-        if !is_worthwhile || scheduler.ledger.is_stopped() {
-            unproved.get_or_insert(note);
-            break;
+        if scheduler.ledger.is_stopped() {
+            return Ok(unproved.or(Some(question)));
         }
-        let Some(setting) = asked.try_with(question) else { continue };
+        let Some(setting) = asked.try_with(question.clone()) else { continue };
 
         // A prover may refuse another setting, which is no error in the user's question.
         let whole = (work_left > Work::ZERO).then(|| scheduler.ask("setting", &setting, answer));
@@ -213,16 +250,37 @@ pub(super) fn settings(
 
         if ledger.violation().is_some() {
             scheduler.accept(evidence_of_variation(&setting, &ledger));
-            return Ok(());
+            return Ok(None);
         }
         if is_whole && is_as_proved(&judge(&setting, &ledger.evidence)?, &first) {
             scheduler.accept(evidence_of_variation(&setting, &ledger));
         } else {
-            unproved.get_or_insert(note);
+            unproved.get_or_insert(question);
         }
     }
-    if let Some(note) = unproved {
-        scheduler.accept(Evidence::of_note(asked, note));
+    Ok(unproved)
+}
+
+/// Makes a few random runs of each of the `settings`, or of as many as the work allows.
+fn sample_settings(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    settings: Vec<Question>,
+) -> Result<()> {
+    let mut work_left = scaled(asked, SAMPLED_SETTINGS_WORK);
+    for mut question in settings {
+        if work_left == Work::ZERO || scheduler.ledger.is_stopped() {
+            break;
+        }
+
+        question.files = Files::default();
+        let Some(setting) = asked.try_with(question) else { continue };
+        let ledger = scheduler.ask("setting", &setting, a_few_runs)?;
+        if ledger.violation().is_some() {
+            scheduler.accept(evidence_of_variation(&setting, &ledger));
+            break;
+        }
+        work_left = work_left.without(ledger.work());
     }
     Ok(())
 }
@@ -259,20 +317,14 @@ fn evidence_of_variation(variation: &Experiment, ledger: &Ledger) -> Evidence {
         evidence.is_variation = true;
         evidence.notes.push(Note::Variation(question));
     } else if ledger.is_proved() {
-        evidence.notes.push(match needed_rule(ledger) {
-            Some(rule) => Note::VariationProvedOnlyIf(rule, question),
-            None => Note::VariationProved(question),
-        });
+        // What one setting needs, the protocol needs.
+        let mut tests = ledger.evidence.iter().filter_map(|found| found.assumption_test.as_ref());
+        match tests.find(|test| matches!(test, AssumptionTest::Needed(_))) {
+            Some(needed) => evidence.assumption_test = Some(needed.clone()),
+            None => evidence.notes.push(Note::VariationProved(question)),
+        }
     }
     evidence
-}
-
-/// Returns a rule of the model without which a proof of the ledger has a counterexample.
-fn needed_rule(ledger: &Ledger) -> Option<Assumption> {
-    ledger.evidence.iter().find_map(|evidence| match &evidence.assumption_test {
-        Some(AssumptionTest::Needed(condition)) => Some(condition.assumption),
-        _ => None,
-    })
 }
 
 /// Returns the question for one more process, if the protocol has custom requirements and is
@@ -288,9 +340,14 @@ fn with_one_more_process(asked: &Experiment) -> Option<Question> {
     Some(asked.question.clone().group(larger))
 }
 
-/// Returns the question with combinations of the values that the protocol declares for its
-/// parameters. Those that change the fewest parameters come first.
+/// Returns the [`combinations`] that are searched.
 fn other_settings(asked: &Experiment) -> Vec<Question> {
+    combinations(asked, SETTINGS_MAX)
+}
+
+/// Returns the question with at most so many combinations of the values that the protocol declares
+/// for its parameters. Those that change the fewest parameters come first.
+fn combinations(asked: &Experiment, count_max: usize) -> Vec<Question> {
     let mut questions = vec![asked.question.clone()];
     for (key, values) in asked.descriptor.ranges {
         // The number of inputs is part of the size, so a question that gives a size has fixed it.
@@ -301,7 +358,7 @@ fn other_settings(asked: &Experiment) -> Vec<Question> {
         let combinations = questions
             .iter()
             .flat_map(|question| values.iter().map(|value| question.clone().set(key, value)));
-        let combinations = Vec::from_iter(combinations.take(SETTINGS_MAX));
+        let combinations = Vec::from_iter(combinations.take(count_max));
         questions.extend(combinations);
     }
 
@@ -315,7 +372,7 @@ fn other_settings(asked: &Experiment) -> Vec<Question> {
         let mut claims = asked.descriptor.claims.iter();
         claims.all(|claim| claim.applies_with(&settings) || !claim.applies_with(&[]))
     });
-    questions.truncate(SETTINGS_MAX);
+    questions.truncate(count_max);
     questions
 }
 

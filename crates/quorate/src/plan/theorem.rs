@@ -7,6 +7,7 @@
 //! ledger together with *real runs* of one group. They try to contradict it, show that it is not
 //! vacuous, and give the coverage.
 
+use quorate_catalogue::capabilities::Origin;
 use quorate_catalogue::coverage::Covered;
 use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
@@ -287,14 +288,15 @@ fn test_termination(
         return Ok(());
     }
 
-    // Other code than the usual may let proposers duel for ever. And within bounds, a search may
-    // decide termination without any condition.
+    // Other code than the catalogue's may let proposers duel for ever. And within bounds, a search
+    // may decide termination without any condition.
     let is_usual_value = |(key, value): (&String, &String)| {
         let mut parameters = asked.descriptor.parameters.iter();
         parameters.any(|parameter| parameter.key == key && parameter.values[0] == value)
     };
-    let is_changed =
-        asked.mutant.is_some() || !asked.question.subject.set.iter().all(is_usual_value);
+    let is_changed = asked.capabilities.origin == Origin::User
+        || asked.mutant.is_some()
+        || !asked.question.subject.set.iter().all(is_usual_value);
     let ledger = if asked.is_bounded() && asked.task != Task::AllBallots {
         scheduler.ask("termination", &terminates, briefly)?
     } else if is_changed && !asked.is_bounded() {

@@ -373,7 +373,12 @@ impl Extent {
                         self.assumes.push(Assumed::Resolution(TESTED_RESOLUTION_TICKS));
                     }
                 }
-                AssumptionTest::Needed(condition) => self.only_if.push(Condition::clone(condition)),
+                AssumptionTest::Needed(condition) => {
+                    // Several settings may need the same rule.
+                    if self.only_if.iter().all(|known| known.assumption != condition.assumption) {
+                        self.only_if.push(Condition::clone(condition));
+                    }
+                }
             }
         }
 
