@@ -320,6 +320,7 @@ def test_a_search_does_not_hide_the_last_of_many_settings():
     assert verdict.violated == ["agreement"] and "slack=19" in str(verdict)
 
 
+@pytest.mark.full_size
 def test_a_timeout_that_only_fast_messages_beat_violates_termination(write):
     file = changed_paxos(write, ('"retry", 100', '"retry", 15'))
     done = quorate("check", file, "--timing", "partial", "--require", "termination")
@@ -328,7 +329,7 @@ def test_a_timeout_that_only_fast_messages_beat_violates_termination(write):
 
 def test_a_word_of_a_docstring_is_no_value(write):
     text = (CASES / "roles.py").read_text()
-    text = re.sub(r"(    def start.*\n)", r'\1        """The boss is elected."""\n', text)
+    text = re.sub(r"(    def on_input.*\n)", r'\1        """The boss is elected."""\n', text)
     assert "boss" in text
     done = quorate("check", write(text), "--require", "never role = boss")
     assert done.returncode == 20 and "no such word" in done.stdout, done.stdout
