@@ -298,6 +298,19 @@ def test_a_theorem_does_not_hide_the_last_of_many_settings(write):
     assert done.returncode == 10 and "slack=19" in done.stdout, done.stdout
 
 
+def test_a_theorem_for_the_usual_size_does_not_hide_a_bug_of_another(write):
+    done = quorate("check", changed_paxos(write, ("> self.n // 2", "> self.f")))
+    assert done.returncode == 10 and done.stdout.startswith("violated: agreement"), done.stdout
+
+
+@pytest.mark.full_size
+def test_a_theorem_does_not_hide_a_bug_of_another_size_and_setting(write):
+    parameter = ("    def start(", "    small = q.parameter(False, True)\n\n    def start(")
+    quorum = ("> self.n // 2", "> (self.f if self.small else self.n // 2)")
+    done = quorate("check", changed_paxos(write, parameter, quorum))
+    assert done.returncode == 10 and "small=True" in done.stdout, done.stdout
+
+
 def test_a_search_does_not_hide_the_last_of_many_settings():
     class Hasty(q.Rounds):
         slack = q.parameter(range(20))

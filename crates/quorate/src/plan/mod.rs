@@ -96,6 +96,7 @@ pub(crate) fn gather(asked: &Experiment, so_far: &SoFar) -> Result<Ledger> {
     let mut scheduler = Scheduler::new(asked, asked.task.is_check().then_some(so_far));
     answer(&mut scheduler, asked)?;
     follow_up::settings(&mut scheduler, asked, answer)?;
+    theorem::search_uncovered_variations(&mut scheduler, asked)?;
     certificate::write(&mut scheduler, asked)?;
     Ok(scheduler.ledger)
 }

@@ -90,6 +90,29 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     Ok(())
 }
 
+/// A theorem that answers the question leaves no search to make. But if it has failed for another
+/// size, or for a setting that the user has listed, a counterexample is likely there.
+pub(super) fn search_uncovered_variations(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+) -> Result<()> {
+    let ledger = &scheduler.ledger;
+    let is_plain = asked.task == Task::Check && asked.has_variations && asked.network.is_some();
+    if !is_plain || !ledger.has_theorem() || !ledger.is_clean() || !ledger.is_proved() {
+        return Ok(());
+    }
+
+    let is_gap = |note: &Note| match note {
+        Note::OtherSizeMayBreak(..) => true,
+        Note::SettingUnproved(_) => asked.capabilities.lists_settings_to_check,
+        _ => false,
+    };
+    if ledger.evidence.iter().flat_map(|evidence| &evidence.notes).any(is_gap) {
+        guided::search(scheduler, asked)?;
+    }
+    Ok(())
+}
+
 fn is_plain_mutant_with_ballots(asked: &Experiment) -> bool {
     let is_plain = asked.task == Task::Check
         && asked.question.subject.require.is_empty()
