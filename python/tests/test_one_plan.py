@@ -311,6 +311,10 @@ def test_a_theorem_does_not_hide_a_bug_of_another_size_and_setting(write):
     assert done.returncode == 10 and "small=True" in done.stdout, done.stdout
 
 
+def test_a_theorem_does_not_hide_a_broken_claim_for_another_model():
+    assert ask("reliable", "--mutant", "delivers-first").statuses["uniform-agreement"] == "violated"
+
+
 def test_a_search_does_not_hide_the_last_of_many_settings():
     class Hasty(q.Rounds):
         slack = q.parameter(range(20))

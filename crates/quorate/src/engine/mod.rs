@@ -69,6 +69,7 @@ pub use self::rounds::{RoundsRunner, erase_inputs};
 pub(crate) use self::saturation::Saturation;
 pub(crate) use self::search_options::Search;
 pub(crate) use self::termination::TERMINATION;
+pub(crate) use self::variation::claims_in_other_models;
 pub(crate) use self::variation::tight_groups;
 use crate::error::{Result, refuse};
 use crate::experiment::Experiment;

@@ -108,7 +108,7 @@ pub(super) fn without_unclaimed_restarts(
 
 /// Returns one claim for each model, bound and setting other than those of the protocol itself,
 /// unless it would change what the question names.
-fn claims_in_other_models(experiment: &Experiment) -> Vec<&Claim> {
+pub(crate) fn claims_in_other_models(experiment: &Experiment) -> Vec<&Claim> {
     let terms =
         |claim: &Claim| (claim.timing, claim.links, claim.faults, claim.within.text, claim.only);
     let named = &experiment.question.model;

@@ -7,7 +7,6 @@
 //! ledger together with *real runs* of one group. They try to contradict it, show that it is not
 //! vacuous, and give the coverage.
 
-use quorate_catalogue::capabilities::Origin;
 use quorate_catalogue::coverage::Covered;
 use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
@@ -17,7 +16,7 @@ use super::breadth_first::briefly;
 use super::guided;
 use super::scheduler::Scheduler;
 use super::unbounded::{PROBE, find_shallow_bugs};
-use crate::engine::{Engine, RoundsRunner, TERMINATION};
+use crate::engine::{Engine, RoundsRunner, TERMINATION, claims_in_other_models};
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Finding, Source, Stop};
 use crate::experiment::{Experiment, Required};
@@ -91,7 +90,8 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
 }
 
 /// A theorem that answers the question leaves no search to make. But if it has failed for another
-/// size, or for a setting that the user has listed, a counterexample is likely there.
+/// size, or for a setting that the user has listed, a counterexample is likely there. Nor does it
+/// cover what the protocol claims for other models.
 pub(super) fn search_uncovered_variations(
     scheduler: &mut Scheduler,
     asked: &Experiment,
@@ -107,7 +107,8 @@ pub(super) fn search_uncovered_variations(
         Note::SettingUnproved(_) => asked.capabilities.lists_settings_to_check,
         _ => false,
     };
-    if ledger.evidence.iter().flat_map(|evidence| &evidence.notes).any(is_gap) {
+    let has_gap = ledger.evidence.iter().flat_map(|evidence| &evidence.notes).any(is_gap);
+    if has_gap || is_untried(asked) && !claims_in_other_models(asked).is_empty() {
         guided::search(scheduler, asked)?;
     }
     Ok(())
@@ -313,16 +314,9 @@ fn test_termination(
 
     // Other code than the catalogue's may let proposers duel for ever. And within bounds, a search
     // may decide termination without any condition.
-    let is_usual_value = |(key, value): (&String, &String)| {
-        let mut parameters = asked.descriptor.parameters.iter();
-        parameters.any(|parameter| parameter.key == key && parameter.values[0] == value)
-    };
-    let is_changed = asked.capabilities.origin == Origin::User
-        || asked.mutant.is_some()
-        || !asked.question.subject.set.iter().all(is_usual_value);
     let ledger = if asked.is_bounded() && asked.task != Task::AllBallots {
         scheduler.ask("termination", &terminates, briefly)?
-    } else if is_changed && !asked.is_bounded() {
+    } else if is_untried(asked) && !asked.is_bounded() {
         scheduler.ask("termination", &terminates, guided::sample)?
     } else {
         return Ok(());
@@ -333,4 +327,15 @@ fn test_termination(
         scheduler.adopt(ledger.evidence);
     }
     Ok(())
+}
+
+/// Returns false for a protocol of the catalogue as it stands, whose claims the tests confirm.
+fn is_untried(asked: &Experiment) -> bool {
+    let is_usual_value = |(key, value): (&String, &String)| {
+        let mut parameters = asked.descriptor.parameters.iter();
+        parameters.any(|parameter| parameter.key == key && parameter.values[0] == value)
+    };
+    !asked.capabilities.trusts_declarations()
+        || asked.mutant.is_some()
+        || !asked.question.subject.set.iter().all(is_usual_value)
 }
