@@ -344,6 +344,16 @@ def test_a_timeout_that_only_fast_messages_beat_violates_termination(write):
     assert done.returncode == 12 and "faults      none" in done.stdout, done.stdout
 
 
+def test_a_large_group_gets_the_time_for_a_turn_of_each_process():
+    answer = ask("paxos.py", "-n", 21, "--timing", "partial", "--require", "termination")
+    assert answer.proves_whole("termination", (21, 10)), answer
+
+
+@pytest.mark.full_size
+def test_a_group_with_too_many_inputs_for_a_search_is_tested():
+    assert ask("p01_nack.py", "-n", 21).statuses["agreement"] == "no-violation"
+
+
 def test_a_word_of_a_docstring_is_no_value(write):
     text = (CASES / "roles.py").read_text()
     text = re.sub(r"(    def on_input.*\n)", r'\1        """The boss is elected."""\n', text)

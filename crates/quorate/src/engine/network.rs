@@ -382,7 +382,7 @@ impl<'e> NetworkRunner<'e> {
 
     /// Returns true if a run violates liveness only in that it was still busy when its time was up.
     /// The time to recover is a user's declaration, so such a run may only need longer.
-    fn is_given_up(&self, plan: &RunPlan, checked: &CheckedRun) -> bool {
+    pub(super) fn is_given_up(&self, plan: &RunPlan, checked: &CheckedRun) -> bool {
         !self.experiment.capabilities.trusts_declarations()
             && !checked.outcome.quiescent
             && plan.cycle_start.is_none()

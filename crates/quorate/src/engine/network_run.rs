@@ -125,11 +125,23 @@ impl NetworkRunner<'_> {
     /// end, the run counts as a test of every requirement.
     fn calm_run(&self, plan: &RunPlan, work: Work) -> Evidence {
         let events_max = work.count_of(self.event_work());
-        let CheckedRun { outcome, violations, .. } =
-            self.simulator().run_until(plan, events_max, self.experiment.deadline());
+        let run = |plan| self.simulator().run_until(plan, events_max, self.experiment.deadline());
+        let mut checked = run(plan);
         let mut evidence = Evidence::new(self.experiment);
-        evidence.work = self.event_work().times(outcome.events);
+        evidence.work = self.event_work().times(checked.outcome.events);
 
+        // The time for recovery does not grow with the group, but each process may need a turn.
+        let end_time = plan.end_time.saturating_mul(self.experiment.group.n.into());
+        let longer = RunPlan { end_time, ..plan.clone() };
+        if !checked.outcome.truncated && self.is_given_up(plan, &checked) {
+            let again = run(&longer);
+            evidence.work = evidence.work + self.event_work().times(again.outcome.events);
+            if again.violations.is_empty() && !again.outcome.truncated {
+                checked = again;
+            }
+        }
+
+        let CheckedRun { outcome, violations, .. } = checked;
         if outcome.truncated {
             evidence.stopped = self.experiment.is_time_up().then_some(Stop::TIME);
         } else if let Some(&(index, _)) = violations.first() {

@@ -367,6 +367,19 @@ impl NetworkRunner<'_> {
             && self.required.iter().all(|required| declared.contains(&required.name))
     }
 
+    /// Returns true if a search can begin with each vector of inputs.
+    pub(crate) fn has_few_inputs(&self) -> bool {
+        let experiment = self.experiment;
+        if experiment.inputs.is_some() || experiment.has_requests() {
+            return true;
+        }
+
+        let kinds = experiment.input_kinds();
+        let proposers = kinds.iter().filter(|kind| **kind == Inputs::Values).count() as u32;
+        let count = experiment.domain.values().count().checked_pow(proposers);
+        count.is_some_and(|count| count <= INPUT_VECTORS_MAX)
+    }
+
     /// Returns the vectors of inputs with which the runs begin.
     pub(super) fn input_vectors(&self) -> Result<Vec<Vec<Option<Value>>>> {
         let experiment = self.experiment;
@@ -376,8 +389,7 @@ impl NetworkRunner<'_> {
 
         let values: Vec<Value> = experiment.domain.values().collect();
         let kinds = experiment.input_kinds();
-        let proposers = kinds.iter().filter(|kind| **kind == Inputs::Values).count() as u32;
-        if values.len().checked_pow(proposers).is_none_or(|count| count > INPUT_VECTORS_MAX) {
+        if !self.has_few_inputs() {
             refuse!("there are too many inputs to search them all: give one with `inputs`");
         }
 

@@ -152,7 +152,29 @@ pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
         RoundsRunner::new(asked)?.check_searchable()?;
         return scheduler.attempt("search", asked, Engine::Rounds, Some(ROUNDS_WORK));
     }
-    scheduler.attempt("probe", &without_limits(asked)?, Engine::Probe, Some(PROBE))
+    let probe = scheduler.attempt("probe", &without_limits(asked)?, Engine::Probe, Some(PROBE))?;
+    Ok(without_slow_runs(asked, probe))
+}
+
+/// Drops a random run of a large group that was given up. The protocol declares its time for
+/// recovery for the usual group, so such a run says nothing against a theorem.
+fn without_slow_runs(asked: &Experiment, mut runs: Evidence) -> Evidence {
+    if is_larger_than_usual(asked) {
+        runs.findings.retain(|(required, finding)| {
+            let is_slow = matches!(finding, Finding::Violated(found) if found.run.is_given_up);
+            !(is_slow && required.class.is_liveness())
+        });
+    }
+    runs
+}
+
+/// Returns the question about the protocol's usual group.
+fn with_usual_group(asked: &Experiment) -> Option<Experiment> {
+    asked.try_with(Question { group: Size::default(), ..asked.question.clone() })
+}
+
+fn is_larger_than_usual(asked: &Experiment) -> bool {
+    with_usual_group(asked).is_some_and(|usual| asked.group.n > usual.group.n)
 }
 
 fn without_limits(asked: &Experiment) -> Result<Experiment> {
@@ -223,7 +245,9 @@ fn further_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Vec<Evi
     let mut runs =
         vec![scheduler.attempt("real runs", &unlimited, Engine::Calm, Some(CALM_WORK))?];
     if !runs[0].is_violated() {
-        runs.push(scheduler.attempt("real runs", &unlimited, Engine::Sample, Some(SAMPLE_WORK))?);
+        let sample =
+            scheduler.attempt("real runs", &unlimited, Engine::Sample, Some(SAMPLE_WORK))?;
+        runs.push(without_slow_runs(asked, sample));
     }
     Ok(runs)
 }
@@ -278,8 +302,7 @@ fn exercise(runs: &[Evidence], theorem: &Evidence) -> bool {
 /// runs of a large group, which are cut off before they exercise anything.
 fn runs_of_usual_group(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Vec<Evidence>> {
     let asked = &theorem.experiment;
-    let question = Question { group: Size::default(), ..asked.question.clone() };
-    let Some(usual) = asked.try_with(question) else { return Ok(Vec::new()) };
+    let Some(usual) = with_usual_group(asked) else { return Ok(Vec::new()) };
 
     // A theorem for one large group covers no other, and has no better witness either.
     let Group { n, f } = usual.group;
@@ -316,7 +339,7 @@ fn test_termination(
     // may decide termination without any condition.
     let ledger = if asked.is_bounded() && asked.task != Task::AllBallots {
         scheduler.ask("termination", &terminates, briefly)?
-    } else if is_untried(asked) && !asked.is_bounded() {
+    } else if is_untried(asked) && !asked.is_bounded() && !is_larger_than_usual(asked) {
         scheduler.ask("termination", &terminates, guided::sample)?
     } else {
         return Ok(());

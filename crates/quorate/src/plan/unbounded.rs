@@ -151,6 +151,11 @@ fn allows_search(asked: &Experiment) -> bool {
     asked.descriptor.search.enabled || may_deepen(asked)
 }
 
+/// Returns false for a group that is too large for a search even to begin.
+fn fits_a_search(asked: &Experiment, runner: &NetworkRunner<'_>) -> bool {
+    asked.everyone().n <= SEARCHED_MAX && runner.has_few_inputs()
+}
+
 /// Returns the narrow experiment. Partial synchrony is searched as asynchrony, which has all of its
 /// runs in fewer states.
 fn first_experiment(asked: &Experiment) -> Result<Experiment> {
@@ -160,7 +165,7 @@ fn first_experiment(asked: &Experiment) -> Result<Experiment> {
 impl<'a> Stages<'a> {
     fn new(asked: &'a Experiment, runner: &NetworkRunner<'_>, is_searchable: bool) -> Result<Self> {
         let mut narrow = None;
-        if is_searchable && asked.everyone().n <= SEARCHED_MAX {
+        if is_searchable && fits_a_search(asked, runner) {
             narrow = Some(first_experiment(asked)?);
         }
         Ok(Self { asked, is_searchable, narrow, has_monotone: !runner.monotone().is_empty() })
@@ -211,7 +216,7 @@ impl<'a> Stages<'a> {
         let evidence = &scheduler.ledger.evidence;
         let is_open = |name: &&str| !is_settled(self.asked, evidence, name);
         let is_done = scheduler.ledger.has_theorem() && !runner.monotone().iter().any(is_open);
-        if is_done || self.asked.everyone().n > SEARCHED_MAX {
+        if is_done || !fits_a_search(self.asked, &runner) {
             return Ok(None);
         }
 
