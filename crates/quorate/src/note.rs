@@ -28,13 +28,13 @@ use std::path::PathBuf;
 use derive_more::Display;
 use quorate_adapter::Coverage;
 use quorate_fuzzer::{PREFIX_EVENTS, RECOVERY_DURATIONS};
-use quorate_kernel::{Assumption, Faults, Group, Timing};
+use quorate_kernel::{Faults, Group, Timing};
 use quorate_threshold::theorem::Sizes;
 use quorate_trace::Trace;
 use quorate_trace::text::{grouped, ms_text};
 
 use crate::experiment::{Experiment, NEVER};
-use crate::phrase::{assumed, count, each};
+use crate::phrase::{count, each};
 use crate::question::{Keyword, Question, SEARCHED_MAX};
 use crate::script::{Message, Strategy};
 
