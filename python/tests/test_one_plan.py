@@ -315,6 +315,30 @@ def test_a_theorem_does_not_hide_a_broken_claim_for_another_model():
     assert ask("reliable", "--mutant", "delivers-first").statuses["uniform-agreement"] == "violated"
 
 
+class Codes(q.Protocol, n=3):
+    problem, faults = None, "none"
+    bits = q.parameter(1, 4)
+    code = 1
+
+    @q.action
+    def append(self):
+        if self.code < 2**self.bits:
+            self.code = 2 * self.code + self.choose([0, 1])
+
+    @staticmethod
+    def invariant(processes):
+        return [process.code for process in processes] != [0b10110, 0b11001, 0b10011]
+
+
+@pytest.mark.full_size
+def test_a_setting_with_more_states_than_the_first_is_searched():
+    assert "bits=4" in str(verdict := q.check(Codes)) and verdict.violated
+
+
+def test_a_verdict_names_the_only_setting_that_it_is_about():
+    assert "only bits=1" in str(q.check(Codes, guided=1))
+
+
 def test_a_search_does_not_hide_the_last_of_many_settings():
     class Hasty(q.Rounds):
         slack = q.parameter(range(20))

@@ -183,21 +183,32 @@ pub(super) fn settings(
         && (asked.network.is_none() || !asked.is_bounded())
         && !ledger.has_theorem();
     let are_asked = asked.capabilities.lists_settings_to_check || asked.task == Task::AllSizes;
-    // Without a proof, the guided searches have drawn among all values, and nothing is claimed.
-    if are_varied && !(are_asked && ledger.is_proved()) {
+    if are_varied && !are_asked {
         return Ok(());
     }
 
-    let searched = other_settings(asked);
+    let mut searched = other_settings(asked);
     let mut sampled = combinations(asked, SAMPLED_SETTINGS_MAX);
     sampled.retain(|other| searched.iter().all(|known| known.subject.set != other.subject.set));
 
     let mut unproved = None;
-    if !are_asked && !ledger.has_theorem() {
+    if are_varied {
+        // The searches of the variations were brief. What the user has listed deserves more.
+        let is_left = |setting: &Question| {
+            !setting.subject.set.contains_key(EACH) && !is_setting_proved(ledger, setting)
+        };
+        searched.retain(is_left);
+        sampled.retain(is_left);
+        if ledger.is_proved() {
+            unproved = prove_settings(scheduler, asked, searched, are_asked, search_setting)?;
+        } else {
+            sampled.splice(0..0, searched);
+        }
+    } else if are_asked || ledger.has_theorem() {
+        unproved = prove_settings(scheduler, asked, searched, are_asked, answer)?;
+    } else {
         unproved = searched.first().cloned();
         sampled.clear();
-    } else if !are_varied {
-        unproved = prove_settings(scheduler, asked, searched, are_asked, answer)?;
     }
     if scheduler.ledger.violation().is_some() {
         return Ok(());
@@ -208,6 +219,20 @@ pub(super) fn settings(
         scheduler.accept(Evidence::of_note(asked, note));
     }
     sample_settings(scheduler, asked, sampled)
+}
+
+fn is_setting_proved(ledger: &Ledger, setting: &Question) -> bool {
+    ledger.evidence.iter().any(|evidence| {
+        let is_proved = evidence.notes.iter().any(|note| matches!(note, Note::VariationProved(_)));
+        let is_conditional = matches!(evidence.assumption_test, Some(AssumptionTest::Needed(_)));
+        let Question { subject, .. } = &evidence.experiment.question;
+        (is_proved || is_conditional) && *subject == setting.subject
+    })
+}
+
+fn search_setting(scheduler: &mut Scheduler, setting: &Experiment) -> Result<()> {
+    with_work(scheduler, setting, VARIATIONS_WORK)?;
+    assumptions::test(scheduler, setting)
 }
 
 /// Tries for each of the `settings` what has been shown for the question, until one has a
