@@ -368,6 +368,12 @@ def test_a_timeout_that_only_fast_messages_beat_violates_termination(write):
     assert done.returncode == 12 and "faults      none" in done.stdout, done.stdout
 
 
+@pytest.mark.full_size
+def test_termination_can_be_required_for_any_rounds():
+    answer = ask("paxos.py", "--rounds", "any", "--require", "termination")
+    assert answer.proves_whole("termination", (3, 1)), answer
+
+
 def test_a_large_group_gets_the_time_for_a_turn_of_each_process():
     answer = ask("paxos.py", "-n", 21, "--timing", "partial", "--require", "termination")
     assert answer.proves_whole("termination", (21, 10)), answer

@@ -205,7 +205,13 @@ pub(super) fn settings(
             sampled.splice(0..0, searched);
         }
     } else if are_asked || ledger.has_theorem() {
-        unproved = prove_settings(scheduler, asked, searched, are_asked, answer)?;
+        // A whole plan may end with a search of a minute, which is too much for each setting.
+        let is_searched = asked.task == Task::Check
+            && asked.network.is_some()
+            && asked.clocks().is_none()
+            && !ledger.has_theorem();
+        let stages = if is_searched { search_setting } else { answer };
+        unproved = prove_settings(scheduler, asked, searched, are_asked, stages)?;
     } else {
         unproved = searched.first().cloned();
         sampled.clear();

@@ -214,6 +214,11 @@ pub(super) fn accept_with_runs(
     let is_conditional = theorem.is_of_all_ballots();
     if is_conditional && !is_violated && theorem.finding(TERMINATION).is_some_and(Finding::holds) {
         test_termination(scheduler, asked, &mut theorem)?;
+
+        // The runs that were left out might have stalled.
+        if asked.is_time_up() || scheduler.ledger.is_stopped() {
+            theorem.findings.retain(|(required, _)| required.name != TERMINATION);
+        }
     }
 
     let all_runs = || runs.iter().chain(&stand_ins);
@@ -340,7 +345,7 @@ fn test_termination(
     let ledger = if asked.is_bounded() && asked.task != Task::AllBallots {
         scheduler.ask("termination", &terminates, briefly)?
     } else if is_untried(asked) && !asked.is_bounded() && !is_larger_than_usual(asked) {
-        scheduler.ask("termination", &terminates, guided::sample)?
+        scheduler.ask("termination", &without_limits(&terminates)?, look_for_stall)?
     } else {
         return Ok(());
     };
@@ -350,6 +355,12 @@ fn test_termination(
         scheduler.adopt(ledger.evidence);
     }
     Ok(())
+}
+
+/// Makes the random runs and the guided searches of a check without a theorem.
+fn look_for_stall(scheduler: &mut Scheduler, terminates: &Experiment) -> Result<()> {
+    guided::sample(scheduler, terminates)?;
+    guided::search(scheduler, terminates)
 }
 
 /// Returns false for a protocol of the catalogue as it stands, whose claims the tests confirm.
