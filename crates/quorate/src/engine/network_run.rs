@@ -135,7 +135,7 @@ impl NetworkRunner<'_> {
         let longer = RunPlan { end_time, ..plan.clone() };
         if !checked.outcome.truncated && self.is_given_up(plan, &checked) {
             let again = run(&longer);
-            evidence.work = evidence.work + self.event_work().times(again.outcome.events);
+            evidence.work += self.event_work().times(again.outcome.events);
             if again.violations.is_empty() && !again.outcome.truncated {
                 checked = again;
             }
