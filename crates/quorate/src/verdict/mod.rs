@@ -462,9 +462,11 @@ impl Report {
     /// Returns true for a run whose script gives every random choice the same result, and that
     /// still makes such choices in its second half. Liveness usually rests on their being random.
     fn has_endless_fixed_choices(&self) -> bool {
-        let Some(run) = self.run.as_ref().filter(|_| self.asked.task == Task::Run) else {
+        // The run of a library has no script: it repeats what a search has found.
+        if self.asked.task != Task::Run || self.asked.capabilities.has_opaque_states() {
             return false;
-        };
+        }
+        let Some(run) = &self.run else { return false };
         let (Some(plan), Some(trace)) = (&run.plan, &run.trace) else { return false };
 
         let since = plan.cycle_start.unwrap_or(plan.gst.midpoint(plan.end_time));
