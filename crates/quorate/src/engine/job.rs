@@ -62,7 +62,7 @@ pub(crate) enum Engine {
     /// The simulator makes as many random runs as the work allows.
     #[display("random runs")]
     Sample,
-    /// The simulator makes one run in which nothing fails, and every message is timely.
+    /// The simulator makes runs in which nothing fails, and every message is timely.
     #[display("runs without faults")]
     Calm,
     /// A prover tries a theorem for all sizes.

@@ -42,7 +42,7 @@ use crate::scope::{Limit, Limits};
 use crate::task::Task;
 use crate::work::Work;
 
-/// The work of the run without faults. Only a run that stalls, or a large group, needs much of it.
+/// The work of a run without faults. Only a run that stalls, or a large group, needs much of it.
 pub(super) const CALM_WORK: Work = Work::seconds(2.0);
 /// The work of all searches together, if the question leaves the rounds open.
 const USUAL_WORK: Work = Work::seconds(4.0);
