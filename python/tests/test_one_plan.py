@@ -335,6 +335,25 @@ def test_a_setting_with_more_states_than_the_first_is_searched():
     assert "bits=4" in str(verdict := q.check(Codes)) and verdict.violated
 
 
+def test_a_setting_that_misses_a_reachable_state_is_not_called_proved():
+    class Lamp(q.Protocol, n=1):
+        problem, faults = None, "none"
+        top = q.parameter(1, 0)
+        level = 0
+
+        @q.action
+        def light(self):
+            self.level = self.top
+
+        def invariant(self):
+            return self.level < 2
+
+        def reachable_light(self):
+            return self.level == 1
+
+    assert "only top=1" in str(q.check(Lamp))
+
+
 def test_a_verdict_names_the_only_setting_that_it_is_about():
     assert "only bits=1" in str(q.check(Codes, guided=1))
 

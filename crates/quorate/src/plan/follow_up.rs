@@ -220,6 +220,11 @@ pub(super) fn settings(
         return Ok(());
     }
 
+    // The search of a variation does not ask what is reachable, so its proof may be vacuous.
+    if are_varied && unproved.is_none() && asked.reachability().next().is_some() {
+        unproved = other_settings(asked).into_iter().next();
+    }
+
     if let Some(question) = unproved.as_ref().or(sampled.first()) {
         let note = Note::SettingUnproved(Box::new(question.bare()));
         scheduler.accept(Evidence::of_note(asked, note));
