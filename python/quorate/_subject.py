@@ -43,7 +43,7 @@ from ._properties import read_properties
 from ._replay import Histories
 from ._roles import RoleClass
 from ._source import forget_files, hash_of_files
-from ._words import words_of
+from ._words import assigned_words_of, words_of
 
 #: The largest value of a bound of a replay.
 REPLAY_BOUND_MAX = 1000
@@ -155,6 +155,7 @@ class Subject(Declaration):
         self.lacks_source = self.inspection.sources.has_gap()
         self.code_points = self.coverage.points
         self.words = words_of(self.inspection)
+        self.assigned_words = assigned_words_of(self.inspection)
 
         # A class may state all that it requires by assertions in its handlers.
         if not (self.promises or self.properties) and self.inspection.can_raise:

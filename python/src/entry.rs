@@ -210,6 +210,7 @@ pub(crate) fn entry(
     }
     entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.words = Some(declaration.words.iter().cloned().collect());
+    entry.assigned_words = declaration.assigned_words.iter().cloned().collect();
     entry.capabilities.declares_faults = declaration.declares_faults;
     // A test of an assignment is about one system, whatever the solution lists.
     entry.capabilities.lists_settings_to_check = !declaration.is_graded;

@@ -338,6 +338,8 @@ pub(crate) enum Source {
     Probe,
     #[display("in a run without faults")]
     Calm,
+    #[display("in a run in which each process restarts once")]
+    Restarts,
     #[display("in a random run")]
     Random,
     #[display("in a search by views")]

@@ -340,6 +340,8 @@ pub enum Note {
     NeverMatched(&'static str, BTreeSet<String>),
     #[display("The condition names {word}, but the code has no such word{hint}")]
     UnknownWord { word: String, hint: String },
+    #[display("The condition names {word}, but the code never assigns that to {field}.")]
+    UnassignedWord { word: String, field: &'static str },
     #[display(
         "In one run {_0} was {_1}, and it is unclear whether your condition is meant to match that \
         value. To match it, write {_0} = {_1}."
@@ -709,6 +711,7 @@ impl Note {
                 | Self::LastingPartition
                 | Self::FixedChoices
                 | Self::UnknownWord { .. }
+                | Self::UnassignedWord { .. }
                 | Self::SilentTraitors(_)
                 | Self::NothingFails
                 | Self::WorstNotSearched

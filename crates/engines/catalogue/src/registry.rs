@@ -71,6 +71,8 @@ pub struct CatalogueEntry {
     /// The words that its code has, if its fields have no declared types. A condition that names
     /// another word is misspelt.
     pub words: Option<Arc<[String]>>,
+    /// The words that its code can assign to a field, for each field that gets only constants.
+    pub assigned_words: Arc<[(String, Vec<String>)]>,
     /// The SQL databases that its runs use, if they may use any.
     pub databases: Option<Databases>,
     /// For a protocol whose own code bounds its runs: which of those bounds the runs have met.
@@ -195,6 +197,7 @@ impl CatalogueEntry {
             code_points: Arc::default(),
             guarantees: Arc::default(),
             words: None,
+            assigned_words: Arc::default(),
             databases: None,
             own_bounds: None,
             capabilities: Capabilities::USER,

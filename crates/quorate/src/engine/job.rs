@@ -65,6 +65,9 @@ pub(crate) enum Engine {
     /// The simulator makes runs in which nothing fails, and every message is timely.
     #[display("runs without faults")]
     Calm,
+    /// The simulator makes such a run after each process has restarted once.
+    #[display("run with restarts")]
+    Restarts,
     /// A prover tries a theorem for all sizes.
     #[display("proof for all sizes")]
     Theorem,
@@ -156,6 +159,7 @@ impl<'e> Worker<'e> {
             Engine::Sample if experiment.network.is_none() => rounds()?.sample(*work),
             Engine::Sample => network()?.sample(work.unwrap_or_default()),
             Engine::Calm => network()?.calm_runs(work.unwrap_or_default()),
+            Engine::Restarts => network()?.run_with_restarts(work.unwrap_or_default()),
             Engine::Theorem => all_sizes::prove(experiment, *work),
             Engine::Rounds => rounds()?.search(*work),
             Engine::Search(search) => network()?.search(*search, *work),

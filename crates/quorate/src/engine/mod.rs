@@ -51,6 +51,7 @@ mod splitting_adversary;
 mod stuck;
 mod sweep;
 mod termination;
+mod timely_runs;
 mod traitors;
 mod variation;
 
@@ -135,6 +136,11 @@ pub(crate) fn check_unscripted(experiment: &Experiment) -> Result<()> {
         }
     }
 
+    check_no_events(experiment)
+}
+
+/// Refuses the events of a single run, since a check tries all of them.
+pub(crate) fn check_no_events(experiment: &Experiment) -> Result<()> {
     for event in experiment.question.script.iter() {
         match event {
             Event::Traitor { strategy: Strategy::Worst, .. }

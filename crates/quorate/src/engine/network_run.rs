@@ -18,19 +18,17 @@ use quorate_kernel::any::AnyProtocol;
 use quorate_kernel::{Bits as _, Faults, Message as _, Protocol as _, Timing};
 use quorate_simulator::semantics::LieChoice;
 use quorate_simulator::{
-    AvailableLies, CheckedRun, MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan,
+    AvailableLies, MessageId, MessageOutcome, Probability, RandomLinkModel, RunPlan,
     ScheduledRequest,
 };
 
 use crate::engine::scripted_adversary::{find_label, listed, with_flipped_bit};
 use crate::engine::{NetworkRunner, RoundsRunner};
 use crate::error::{Error, Result, TIME_IS_UP, refuse};
-use crate::evidence::{Evidence, Finding, Source, Stop};
 use crate::experiment::Experiment;
 use crate::note::Note;
 use crate::run::Run;
 use crate::script::{Event, Lie, Message, NEVER, after_any_end};
-use crate::work::Work;
 
 /// Makes the one run that a question scripts.
 pub(super) fn run_once(experiment: &Experiment) -> Result<Run> {
@@ -98,59 +96,6 @@ impl NetworkRunner<'_> {
     fn within_budget(mut self) -> Self {
         self.instance.until = self.experiment.resources.overtime(50);
         self
-    }
-
-    /// Makes runs in which nothing fails and every message is timely.
-    pub(super) fn calm_runs(&self, work: Work) -> Result<Evidence> {
-        let mut plan = self.plan()?;
-        plan.link_model.slow = Probability::NEVER;
-        plan.gst = 0;
-        let mut evidence = self.calm_run(&plan, work);
-        if evidence.is_violated() || evidence.stopped.is_some() || !self.judges_liveness() {
-            return Ok(evidence);
-        }
-
-        // A timeout that is a little too short shows only if the messages take as long as they may.
-        let (_, longest) = plan.link_model.delay_ticks;
-        plan.link_model.delay_ticks = (longest, longest);
-        let slowest = self.calm_run(&plan, work);
-        if slowest.is_violated() {
-            return Ok(slowest.after(evidence.work));
-        }
-        evidence.stopped = slowest.stopped;
-        Ok(evidence.after(slowest.work))
-    }
-
-    /// Makes one of those runs, unless it needs more `work`. If each process has an output in the
-    /// end, the run counts as a test of every requirement.
-    fn calm_run(&self, plan: &RunPlan, work: Work) -> Evidence {
-        let events_max = work.count_of(self.event_work());
-        let run = |plan| self.simulator().run_until(plan, events_max, self.experiment.deadline());
-        let mut checked = run(plan);
-        let mut evidence = Evidence::new(self.experiment);
-        evidence.work = self.event_work().times(checked.outcome.events);
-
-        // The time for recovery does not grow with the group, but each process may need a turn.
-        let end_time = plan.end_time.saturating_mul(self.experiment.group.n.into());
-        let longer = RunPlan { end_time, ..plan.clone() };
-        if !checked.outcome.truncated && self.is_given_up(plan, &checked) {
-            let again = run(&longer);
-            evidence.work += self.event_work().times(again.outcome.events);
-            if again.violations.is_empty() && !again.outcome.truncated {
-                checked = again;
-            }
-        }
-
-        let CheckedRun { outcome, violations, .. } = checked;
-        if outcome.truncated {
-            evidence.stopped = self.experiment.is_time_up().then_some(Stop::TIME);
-        } else if let Some(&(index, _)) = violations.first() {
-            evidence.findings.push(self.violation(plan, index, Source::Calm));
-        } else if outcome.done_at.is_some() {
-            let required = self.required.iter();
-            evidence.findings.extend(required.map(|required| (*required, Finding::Sampled)));
-        }
-        evidence
     }
 
     /// Refuses a number of rounds for a protocol whose runs end at a time.
@@ -312,7 +257,7 @@ impl NetworkRunner<'_> {
 
     /// Returns the time by which liveness is due. Liveness is not due while a delayed message may
     /// be on its way. One such message may cause the next, so their delays add up.
-    fn liveness_due(&self, plan: &RunPlan) -> u64 {
+    pub(super) fn liveness_due(&self, plan: &RunPlan) -> u64 {
         let stretch =
             if plan.model.timing == Timing::Asynchronous { plan.link_model.slow_factor } else { 1 };
         let recovery = self.instance.plan_generator.recovery_ticks.saturating_mul(stretch.into());

@@ -207,6 +207,21 @@ impl NetworkRunner<'_> {
         self.required.iter().any(|required| required.class.is_liveness())
     }
 
+    /// Refuses a bound that asks for crashes or restarts in a model with traitors.
+    pub(crate) fn check_no_crash_beside_traitors(&self) -> Result<()> {
+        let limits = &self.experiment.scope.limits;
+        let is_asked = |limit| limits.named(limit) > Some(Max::Count(0));
+        if self.network.model.faults == Faults::Byzantine
+            && (is_asked(Limit::Crashes) || is_asked(Limit::Restarts))
+        {
+            refuse!(
+                "a traitor can already act as if it had crashed, and a further crash would exceed \
+                f faults: leave out `max-crashes` and `max-restarts`, or take `faults = crash`"
+            );
+        }
+        Ok(())
+    }
+
     /// Replaces the checker's default bounds by the limits that the experiment names.
     fn set_limits(&self, scope: &mut SearchScope) -> Result<()> {
         let limits = &self.experiment.scope.limits;
@@ -231,12 +246,7 @@ impl NetworkRunner<'_> {
         if let Some(crashes) = limits.named(Limit::Crashes) {
             scope.crashes = count_or_any(crashes);
         }
-        if model.faults == Faults::Byzantine && (scope.crashes > 0 || scope.restarts > 0) {
-            refuse!(
-                "a traitor can already act as if it had crashed, and a further crash would exceed \
-                f faults: leave out `max-crashes` and `max-restarts`, or take `faults = crash`"
-            );
-        }
+        self.check_no_crash_beside_traitors()?;
         // Each crash beyond f needs a restart.
         let possible_crashes = model.faulty_max + u16::from(scope.restarts);
         scope.crashes = small(possible_crashes.min(scope.crashes.into()));

@@ -245,7 +245,7 @@ impl NetworkRunner<'_> {
 
     /// Returns the shortest beginning of a run that has a cycle from just before one timeout to
     /// just before another, if it finds one.
-    fn cycle_in(&self, plan: &RunPlan) -> Option<Counterexample> {
+    pub(super) fn cycle_in(&self, plan: &RunPlan) -> Option<Counterexample> {
         let events = self.record(plan).trace?.events;
         let timeouts = events.iter().filter(|event| matches!(event.kind, EventKind::Timer { .. }));
         let mut times = Vec::from_iter(timeouts.filter_map(|event| event.at?.checked_sub(1)));

@@ -19,7 +19,7 @@
 use quorate_kernel::{Links, Process};
 
 use crate::experiment::Experiment;
-use crate::question::{Method, Values};
+use crate::question::{Method, Question, Size, Values};
 use crate::scope::{Dimension, Limit};
 use crate::task::Task;
 
@@ -59,6 +59,26 @@ impl Experiment {
             && self.question.origin.is_none()
             && !self.capabilities.has_opaque_states();
         is_general && (self.has_variations || self.capabilities.lists_settings_to_check)
+    }
+
+    /// Returns the question about the protocol's usual group.
+    pub(crate) fn with_usual_group(&self) -> Option<Self> {
+        self.try_with(Question { group: Size::default(), ..self.question.clone() })
+    }
+
+    pub(crate) fn is_larger_than_usual(&self) -> bool {
+        self.with_usual_group().is_some_and(|usual| self.group.n > usual.group.n)
+    }
+
+    /// Returns false for a protocol of the catalogue as it stands, whose claims the tests confirm.
+    pub(crate) fn is_untried(&self) -> bool {
+        let is_usual_value = |(key, value): (&String, &String)| {
+            let mut parameters = self.descriptor.parameters.iter();
+            parameters.any(|parameter| parameter.key == key && parameter.values[0] == value)
+        };
+        !self.capabilities.trusts_declarations()
+            || self.mutant.is_some()
+            || !self.question.subject.set.iter().all(is_usual_value)
     }
 
     /// Returns the keys of the subject and the model that the question sets to their defaults.

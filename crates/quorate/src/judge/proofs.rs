@@ -80,10 +80,10 @@ fn sufficient_scope(asked: &Experiment, evidence: &Evidence) -> Scope {
     let mut sufficient = asked.scope.with_least_defaults();
 
     // A process may open a ballot at each timeout and at each boot. So a bound on either also
-    // bounds the ballots, unless the search itself is one by ballots.
+    // bounds the ballots, unless the proof itself is one for all ballots.
     if asked.task == Task::AllBallots {
         sufficient.limits.set(Limit::Timeouts, Max::Any);
-        if evidence.ballots().is_none() && asked.has_restarts() {
+        if !evidence.is_of_all_ballots() && asked.has_restarts() {
             sufficient.limits.set(Limit::Crashes, Max::Any);
             sufficient.limits.set(Limit::Restarts, Max::Any);
         }
@@ -101,6 +101,7 @@ fn has_asked_last_round(asked: &Experiment, evidence: &Evidence) -> bool {
     // Beside endless restarts or timeouts, a last round is the default of a bounded search.
     let has_default = limits.named(Limit::Rounds).is_none() && limits.names_endless_runs();
     has_default
+        || evidence.is_of_all_ballots()
         || evidence.experiment.scope.limits.count(Limit::Rounds) == limits.count(Limit::Rounds)
 }
 

@@ -29,7 +29,9 @@ use quorate_catalogue::coverage::Covered;
 use quorate_kernel::any::is_no_panic;
 
 use super::bounds::inputs_of_proposers;
+use super::guided::PROBE;
 use super::scheduler::Scheduler;
+use super::stalls;
 use crate::ballot_refusals::ADVICE_ON_OUTPUTS;
 use crate::engine::{Engine, NetworkRunner, TERMINATION};
 use crate::error::Result;
@@ -42,8 +44,6 @@ use crate::scope::{Limit, Limits};
 use crate::task::Task;
 use crate::work::Work;
 
-/// The work of a run without faults. Only a run that stalls, or a large group, needs much of it.
-pub(super) const CALM_WORK: Work = Work::seconds(2.0);
 /// The work of all searches together, if the question leaves the rounds open.
 const USUAL_WORK: Work = Work::seconds(4.0);
 /// The same if it asks for any number of rounds.
@@ -87,19 +87,76 @@ pub(super) fn has_new_ballot(evidence: &Evidence) -> bool {
     evidence.covered.as_ref().is_some_and(Covered::has_new_ballot)
 }
 
+/// Tries the proof for a question with bounds, whose own search has run out of work. Without it,
+/// such a question would get a weaker answer than the same one without bounds.
+pub(super) fn prove_beyond_bounds(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    let is_tried = scheduler.ledger.asked.task == Task::AllBallots;
+    if is_tried || asked.question.search.no_theorem || !scheduler.ledger.is_unproved() {
+        return Ok(());
+    }
+
+    let ledger = scheduler.ask("proof", asked, |scheduler, asked| {
+        // Random runs keep to no bounds, so they only tell whether there are ballots.
+        let unlimited = asked.with_limits(&Limits::default())?;
+        let probe = scheduler.attempt("probe", &unlimited, Engine::Probe, Some(PROBE))?;
+        scheduler.accept(Evidence { findings: Vec::new(), ..probe });
+        prove_safety(scheduler, asked).map(drop)
+    })?;
+
+    // A proof for some of the inputs is no answer here.
+    let is_decisive = |evidence: &Evidence| {
+        let alone = std::slice::from_ref(evidence);
+        let mut names = evidence.findings.iter().map(|(required, _)| required.name);
+        evidence.is_violated()
+            || names.any(|name| !is_no_panic(name) && is_settled(asked, alone, name))
+    };
+    scheduler.adopt(ledger.evidence.into_iter().filter(is_decisive));
+    Ok(())
+}
+
 /// Tries the proof, if the runs so far have asked for a ballot. If the question asks for any number
 /// of rounds, a note says why there is none.
 pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
+    if names_open_termination(scheduler, asked)? {
+        prove_with_termination(scheduler, asked)
+    } else {
+        prove_safety(scheduler, asked)
+    }
+}
+
+/// Tries the proof for a question that names only liveness. Termination is all that it can cover.
+pub(super) fn prove_termination(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    if names_open_termination(scheduler, asked)? {
+        prove_with_termination(scheduler, asked)?;
+    }
+    Ok(())
+}
+
+fn names_open_termination(scheduler: &Scheduler, asked: &Experiment) -> Result<bool> {
     let required = asked.requirements()?.required;
-    let names_termination = asked.task == Task::AllBallots
-        && !asked.question.subject.require.is_empty()
+    Ok(!asked.question.subject.require.is_empty()
         && required.iter().any(|required| required.name == TERMINATION)
-        && !is_settled(asked, &scheduler.ledger.evidence, TERMINATION);
-    if !names_termination {
-        return prove_safety(scheduler, asked);
+        && !is_settled(asked, &scheduler.ledger.evidence, TERMINATION))
+}
+
+/// Does the work of [`prove`] if the question names termination.
+fn prove_with_termination(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
+    let required = asked.requirements()?.required;
+    let termination = attempt_termination(scheduler, asked)?;
+    if termination.finding(TERMINATION).is_some_and(Finding::holds) {
+        let mut question = asked.question.clone();
+        question.subject.require = vec![TERMINATION.into()];
+        let ledger = scheduler.ask("termination", &asked.with(question)?, stalls::search)?;
+        if ledger.violation().is_some() {
+            scheduler.adopt(ledger.evidence);
+            return Ok(Ending::Done);
+        }
+        // The runs that were left out might have stalled.
+        if scheduler.ledger.is_stopped() {
+            return Ok(Ending::Done);
+        }
     }
 
-    let termination = attempt_termination(scheduler, asked)?;
     let holds = |name| termination.finding(name).is_some_and(Finding::holds);
     let mut others = Vec::from_iter(required.iter().map(|required| required.name));
     others.retain(|name| *name != TERMINATION);
@@ -125,12 +182,17 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<End
 
     // The proof for a rotating leader has shown by itself that none of its runs has a panic.
     let rotates = termination.notes.iter().any(|note| matches!(note, Note::Rotation { .. }));
+    let mut evidence = termination;
     if needs_no_panic && !has_no_panic && !rotates {
         let why = "a handler may fail, and nothing is known of the runs after that";
-        scheduler.accept(no_proof_of_termination(asked, why));
-    } else {
-        scheduler.accept(termination);
+        evidence = no_proof_of_termination(asked, why);
     }
+
+    // An obstacle takes many lines, which only those want who have asked for this proof.
+    if asked.task != Task::AllBallots {
+        evidence.notes.retain(|note| !matches!(note, Note::NoProofOfRequirement { .. }));
+    }
+    scheduler.accept(evidence);
     Ok(ending)
 }
 
@@ -156,7 +218,8 @@ fn attempt_termination(scheduler: &mut Scheduler, asked: &Experiment) -> Result<
 
     // The theorems have conditions, which the protocol's real timers may never meet.
     let unlimited = asked.restricted(question.clone(), &Limits::default())?;
-    let calm = scheduler.attempt("termination", &unlimited, Engine::Calm, Some(CALM_WORK))?;
+    let calm =
+        scheduler.attempt("termination", &unlimited, Engine::Calm, Some(stalls::CALM_WORK))?;
     if calm.is_violated() {
         let is_beyond = calm.counterexamples().any(|(_, found)| exceeds_limits(asked, found));
         return Ok(if is_beyond { no_proof_of_termination(asked, BEYOND_BOUNDS) } else { calm });

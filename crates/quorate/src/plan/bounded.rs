@@ -36,7 +36,7 @@ use quorate_kernel::any::is_no_panic;
 use super::breadth_first::{self, BRIEF, DEEPER_TIMEOUTS, SHORT_LIVENESS, USUAL, as_asked, scaled};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use super::{bounds, finite, follow_up, saturated};
+use super::{ballots, bounds, finite, follow_up, saturated};
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::Result;
 use crate::evidence::{Evidence, Source};
@@ -129,7 +129,7 @@ impl Searches {
         let is_shared = asked.resources.sharing.is_some();
 
         if self.has_monotone && !is_shared {
-            return self.take_turns(scheduler);
+            return self.take_turns(scheduler, asked);
         }
         if self.has_monotone && self.bounded.scope.limits.names_endless_runs() {
             // The saturated search cannot be shared, but may be the only one that comes to an end.
@@ -162,14 +162,16 @@ impl Searches {
     }
 
     /// Lets the saturated search begin, and the breadth-first search decide what is left.
-    fn take_turns(&self, scheduler: &mut Scheduler) -> Result<()> {
+    fn take_turns(&self, scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         let may_be_endless = self.bounded.scope.limits.names_endless_runs();
         if self.non_monotone.is_empty() {
-            self.alternate(scheduler)?;
+            self.alternate(scheduler, asked)?;
         } else {
             // The breadth-first search must run anyway, so the other gets only a short turn. With
             // endless runs it is the only one that can finish, and gets all the work it needs.
-            self.saturate(scheduler, if may_be_endless { None } else { Some(2.0) })?;
+            if self.saturate(scheduler, if may_be_endless { None } else { Some(2.0) })? {
+                ballots::prove_beyond_bounds(scheduler, asked)?;
+            }
         }
 
         // The counterexample of a saturated search is real, but seldom the shortest.
@@ -194,7 +196,7 @@ impl Searches {
 
     /// If all requirements are monotone, either engine can answer alone. They get growing turns
     /// until one has.
-    fn alternate(&self, scheduler: &mut Scheduler) -> Result<()> {
+    fn alternate(&self, scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         let limits = &self.bounded.scope.limits;
         let may_be_endless = limits.names_endless_runs();
         let has_worst_links = self.has_worst_links();
@@ -209,6 +211,12 @@ impl Searches {
         }
         let needs_more_work =
             self.saturate(scheduler, Some(if has_worst_links { 15.0 } else { 10.0 }))?;
+        if needs_more_work {
+            ballots::prove_beyond_bounds(scheduler, asked)?;
+        }
+        if !needs_another_turn(&scheduler.ledger) {
+            return Ok(());
+        }
 
         // More work is wasted on better links, where most runs of the saturated search were not
         // asked for, and on a check that only follows a failed proof for all ballots.
@@ -258,11 +266,12 @@ impl Searches {
 fn needs_another_turn(ledger: &Ledger) -> bool {
     let ends_the_turns = |evidence: &Evidence| {
         // A breadth-first search that leaves a requirement open would do so again.
-        let leaves_work = evidence.is_saturated()
-            && evidence.findings.iter().any(|(_, finding)| finding.is_open());
+        // A search by ballots may not even have been asked for it.
+        let is_open = evidence.findings.iter().any(|(_, finding)| finding.is_open());
+        let leaves_work = evidence.is_saturated() && is_open || evidence.ballots().is_some();
         evidence.stopped.is_some() || evidence.network_search().is_some() && !leaves_work
     };
-    ledger.is_clean() && !ledger.evidence.iter().any(ends_the_turns)
+    ledger.is_unproved() && !ledger.evidence.iter().any(ends_the_turns)
 }
 
 /// If the question does not give the bound on timeouts, this raises it while the search stays tiny,

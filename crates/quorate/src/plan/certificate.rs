@@ -4,6 +4,7 @@ use quorate_kernel::any::is_no_panic;
 
 use super::scheduler::Scheduler;
 use crate::ballot_certificate;
+use crate::engine::Engine;
 use crate::error::{Error, Result};
 use crate::evidence::Evidence;
 use crate::experiment::Experiment;
@@ -23,9 +24,12 @@ pub(super) fn write(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     let mut standing = standing.iter().filter(|proof| !is_no_panic(proof.required.name));
     let by_ballots =
         standing.clone().find_map(|proof| ballot_certificate::to_bytes(proof.evidence));
-    let bytes = by_ballots.or_else(|| {
-        standing.find_map(|proof| proof.evidence.certificate.as_deref().map(Vec::from))
-    });
+    let theorem = standing.find(|proof| proof.evidence.certificate.is_some());
+    let bytes = match (by_ballots, theorem) {
+        (Some(bytes), _) => Some(bytes),
+        (None, Some(proof)) => of_theorem(scheduler, asked, &proof.evidence.clone())?,
+        (None, None) => None,
+    };
 
     let note = match bytes {
         Some(bytes) => {
@@ -36,4 +40,25 @@ pub(super) fn write(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     };
     scheduler.accept(Evidence::of_note(asked, note));
     Ok(())
+}
+
+/// Returns the certificate of a theorem. If a run has stalled, the verdict no longer has the
+/// theorem's termination, so the rest is proved anew without it.
+fn of_theorem(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    theorem: &Evidence,
+) -> Result<Option<Vec<u8>>> {
+    if !theorem.notes.iter().any(|note| matches!(note, Note::Stalls(_))) {
+        return Ok(theorem.certificate.as_deref().map(Vec::from));
+    }
+
+    let mut question = asked.question.clone();
+    for (required, finding) in &theorem.findings {
+        if finding.holds() {
+            question.subject.require.push(required.name.into());
+        }
+    }
+    let safety = scheduler.attempt("certificate", &asked.with(question)?, Engine::Theorem, None)?;
+    Ok(safety.certificate.as_deref().map(Vec::from))
 }

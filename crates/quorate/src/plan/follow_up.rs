@@ -193,9 +193,12 @@ pub(super) fn settings(
 
     let mut unproved = None;
     if are_varied {
-        // The searches of the variations were brief. What the user has listed deserves more.
+        // The searches of the variations were brief, and have not asked what is reachable. What the
+        // user has listed deserves more.
+        let may_be_vacuous = ledger.may_be_vacuous();
         let is_left = |setting: &Question| {
-            !setting.subject.set.contains_key(EACH) && !is_setting_proved(ledger, setting)
+            !setting.subject.set.contains_key(EACH)
+                && (may_be_vacuous || !is_setting_proved(ledger, setting))
         };
         searched.retain(is_left);
         sampled.retain(is_left);
@@ -220,11 +223,6 @@ pub(super) fn settings(
         return Ok(());
     }
 
-    // The search of a variation does not ask what is reachable, so its proof may be vacuous.
-    if are_varied && unproved.is_none() && asked.reachability().next().is_some() {
-        unproved = other_settings(asked).into_iter().next();
-    }
-
     if let Some(question) = unproved.as_ref().or(sampled.first()) {
         let note = Note::SettingUnproved(Box::new(question.bare()));
         scheduler.accept(Evidence::of_note(asked, note));
@@ -242,7 +240,9 @@ fn is_setting_proved(ledger: &Ledger, setting: &Question) -> bool {
 }
 
 fn search_setting(scheduler: &mut Scheduler, setting: &Experiment) -> Result<()> {
-    with_work(scheduler, setting, VARIATIONS_WORK)?;
+    let search: Stages = |scheduler, setting| with_work(scheduler, setting, VARIATIONS_WORK);
+    search(scheduler, setting)?;
+    reachability(scheduler, setting, search)?;
     assumptions::test(scheduler, setting)
 }
 
@@ -288,7 +288,8 @@ fn prove_settings(
             scheduler.accept(evidence_of_variation(&setting, &ledger));
             return Ok(None);
         }
-        if is_whole && is_as_proved(&judge(&setting, &ledger.evidence)?, &first) {
+        let is_vacuous = ledger.evidence.iter().any(|found| found.misses_reachable_state);
+        if is_whole && !is_vacuous && is_as_proved(&judge(&setting, &ledger.evidence)?, &first) {
             scheduler.accept(evidence_of_variation(&setting, &ledger));
         } else {
             unproved.get_or_insert(question);

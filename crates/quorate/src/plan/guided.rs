@@ -97,6 +97,8 @@ const LONG_RUNS: [Kind; 1] =
 /// coin, so its work is not counted.
 const COIN_GAME: Kind = Kind { jobs: 1, method: Method::CoinGame, steps: 30_000_000, group: &[] };
 
+/// The work of the random runs that tell early whether anything breaks.
+pub(super) const PROBE: Work = Work::EVENT.times(20_000);
 /// The work of the first sample on a network. In rounds, a sample has a fixed number of runs.
 const SAMPLE_WORK: Work = Work::EVENT.times(1_000_000);
 /// The work of splitting one group in two.

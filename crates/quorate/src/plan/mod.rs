@@ -57,6 +57,7 @@ mod sharing;
 mod sizes;
 mod smaller_cases;
 mod so_far;
+mod stalls;
 mod theorem;
 mod unbounded;
 #[cfg(feature = "all-sizes")]
@@ -234,11 +235,10 @@ fn search_by_ballots(scheduler: &mut Scheduler, asked: &Experiment) -> Result<bo
     // Random runs tell whether the protocol asks for ballots at all. An interpreter can afford few
     // events, so it gets as many as Rust would before the answer is no.
     let unlimited = usual.with_limits(&Limits::default())?;
-    let mut probe =
-        scheduler.attempt("probe", &unlimited, Engine::Probe, Some(unbounded::PROBE))?;
+    let mut probe = scheduler.attempt("probe", &unlimited, Engine::Probe, Some(guided::PROBE))?;
     let handler_cost = asked.capabilities.handler_cost;
     if handler_cost > 1 && probe.findings.is_empty() && !ballots::has_new_ballot(&probe) {
-        let work = unbounded::PROBE.times(handler_cost);
+        let work = guided::PROBE.times(handler_cost);
         probe = scheduler.attempt("longer probe", &unlimited, Engine::Probe, Some(work))?;
     }
 

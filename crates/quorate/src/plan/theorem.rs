@@ -11,18 +11,22 @@ use quorate_catalogue::coverage::Covered;
 use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
 
-use super::ballots::CALM_WORK;
 use super::breadth_first::briefly;
-use super::guided;
+use super::guided::PROBE;
 use super::scheduler::Scheduler;
-use super::unbounded::{PROBE, find_shallow_bugs};
-use crate::engine::{Engine, RoundsRunner, TERMINATION, claims_in_other_models};
+use super::unbounded::find_shallow_bugs;
+use super::{guided, stalls};
+use crate::engine::{
+    Engine, NetworkRunner, RoundsRunner, TERMINATION, check_no_events, claims_in_other_models,
+};
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Finding, Source, Stop};
 use crate::experiment::{Experiment, Required};
+use crate::judge::exceeds_limits;
 use crate::note::Note;
-use crate::question::{Question, SEARCHED_MAX, Size};
+use crate::question::SEARCHED_MAX;
 use crate::scope::Limits;
+use crate::script::Event;
 use crate::task::Task;
 use crate::work::Work;
 
@@ -42,6 +46,12 @@ const SAMPLE_WORK: Work = Work::seconds(0.1);
 pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     if !may_have_theorem(asked)? {
         return Ok(());
+    }
+
+    // What a search would refuse is refused here too, so that the engine does not decide that.
+    if asked.network.is_some() {
+        check_no_events(asked)?;
+        NetworkRunner::new(asked)?.check_no_crash_beside_traitors()?;
     }
 
     // Most protocols that are checked have a bug, and a few runs show it sooner than a proof fails.
@@ -108,7 +118,7 @@ pub(super) fn search_uncovered_variations(
         _ => false,
     };
     let has_gap = ledger.evidence.iter().flat_map(|evidence| &evidence.notes).any(is_gap);
-    if has_gap || is_untried(asked) && !claims_in_other_models(asked).is_empty() {
+    if has_gap || asked.is_untried() && !claims_in_other_models(asked).is_empty() {
         guided::search(scheduler, asked)?;
     }
     Ok(())
@@ -159,22 +169,13 @@ pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
 /// Drops a random run of a large group that was given up. The protocol declares its time for
 /// recovery for the usual group, so such a run says nothing against a theorem.
 fn without_slow_runs(asked: &Experiment, mut runs: Evidence) -> Evidence {
-    if is_larger_than_usual(asked) {
+    if asked.is_larger_than_usual() {
         runs.findings.retain(|(required, finding)| {
             let is_slow = matches!(finding, Finding::Violated(found) if found.run.is_given_up);
             !(is_slow && required.class.is_liveness())
         });
     }
     runs
-}
-
-/// Returns the question about the protocol's usual group.
-fn with_usual_group(asked: &Experiment) -> Option<Experiment> {
-    asked.try_with(Question { group: Size::default(), ..asked.question.clone() })
-}
-
-fn is_larger_than_usual(asked: &Experiment) -> bool {
-    with_usual_group(asked).is_some_and(|usual| asked.group.n > usual.group.n)
 }
 
 fn without_limits(asked: &Experiment) -> Result<Experiment> {
@@ -199,6 +200,9 @@ pub(super) fn accept_with_runs(
     let mut stand_ins = Vec::new();
     if !is_violated && !exercise(&runs, &theorem) {
         stand_ins = runs_of_usual_group(scheduler, &theorem)?;
+        if !exercise(&stand_ins, &theorem) {
+            stand_ins.extend(run_with_fast_messages(scheduler, asked)?);
+        }
         if !exercise(&stand_ins, &theorem) {
             withdraw(&mut theorem, |_| true);
         }
@@ -248,7 +252,7 @@ fn further_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Vec<Evi
 
     let unlimited = without_limits(asked)?;
     let mut runs =
-        vec![scheduler.attempt("real runs", &unlimited, Engine::Calm, Some(CALM_WORK))?];
+        vec![scheduler.attempt("real runs", &unlimited, Engine::Calm, Some(stalls::CALM_WORK))?];
     if !runs[0].is_violated() {
         let sample =
             scheduler.attempt("real runs", &unlimited, Engine::Sample, Some(SAMPLE_WORK))?;
@@ -264,8 +268,7 @@ fn accept_runs(
     theorem: &mut Evidence,
     mut runs: Evidence,
 ) {
-    let source = runs.counterexamples().next().map(|(_, found)| found.source.clone());
-    let Some(source) = source else {
+    let Some((required, found)) = runs.counterexamples().next() else {
         // The run without faults has no statistics, and is too little to call anything tested.
         let has_result = runs.statistics.runs > 0 || runs.statistics.search.is_some();
         if has_result || runs.stopped.is_some() {
@@ -279,8 +282,12 @@ fn accept_runs(
     theorem.findings.retain(|(required, _)| {
         runs.finding(required.name).is_none_or(|found| !matches!(found, Finding::Violated(_)))
     });
-    // The later stages make the other runs again, and shorten them.
-    if matches!(source, Source::Calm) && !asked.is_bounded() {
+
+    // The later stages make the other runs again, and shorten them. A bound on timeouts is for the
+    // time before the network settles, so it does not rule out a stall after that.
+    let is_in_scope =
+        !asked.is_bounded() || required.class.is_liveness() && !exceeds_limits(asked, found);
+    if matches!(found.source, Source::Calm) && is_in_scope {
         scheduler.accept(runs);
     }
 }
@@ -307,7 +314,7 @@ fn exercise(runs: &[Evidence], theorem: &Evidence) -> bool {
 /// runs of a large group, which are cut off before they exercise anything.
 fn runs_of_usual_group(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Vec<Evidence>> {
     let asked = &theorem.experiment;
-    let Some(usual) = with_usual_group(asked) else { return Ok(Vec::new()) };
+    let Some(usual) = asked.with_usual_group() else { return Ok(Vec::new()) };
 
     // A theorem for one large group covers no other, and has no better witness either.
     let Group { n, f } = usual.group;
@@ -316,6 +323,23 @@ fn runs_of_usual_group(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<
         return Ok(Vec::new());
     }
     further_runs(scheduler, &usual)
+}
+
+/// Returns a run whose messages outrun every timer. If the timeouts are too short, only such a rare
+/// run decides anything, and the theorem about safety is not vacuous all the same.
+fn run_with_fast_messages(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+) -> Result<Option<Evidence>> {
+    let mut question = without_limits(asked)?.question;
+    let has_own_delays = !question.script.events.is_empty();
+    if asked.network.is_none() || asked.group.n > SEARCHED_MAX || has_own_delays {
+        return Ok(None);
+    }
+
+    question.script.push(Event::Delay { min: 1, max: 10 });
+    let Some(fast) = asked.try_with(question) else { return Ok(None) };
+    scheduler.attempt("real runs", &fast, Engine::Calm, Some(SAMPLE_WORK)).map(Some)
 }
 
 /// Tests a theorem that the protocol terminates if one process tries alone. With its real timers
@@ -332,7 +356,10 @@ fn test_termination(
     // The real runs so far have not judged a requirement that nobody has promised.
     let required = asked.requirements()?.required;
     if required.iter().all(|required| required.name != TERMINATION) {
-        let runs = further_runs(scheduler, &terminates)?;
+        let mut runs = further_runs(scheduler, &terminates)?;
+        if !runs.iter().any(Evidence::is_violated) {
+            runs.extend(stalls::after_restarts(scheduler, &terminates)?);
+        }
         if let Some((_, found)) = runs.iter().find_map(|runs| runs.counterexamples().next()) {
             theorem.findings.retain(|(required, _)| required.name != TERMINATION);
             theorem.notes.push(Note::Stalls(found.source.to_string()));
@@ -340,14 +367,11 @@ fn test_termination(
         return Ok(());
     }
 
-    // Other code than the catalogue's may let proposers duel for ever. And within bounds, a search
-    // may decide termination without any condition.
+    // Within bounds, a search may decide termination without any condition.
     let ledger = if asked.is_bounded() && asked.task != Task::AllBallots {
         scheduler.ask("termination", &terminates, briefly)?
-    } else if is_untried(asked) && !asked.is_bounded() && !is_larger_than_usual(asked) {
-        scheduler.ask("termination", &without_limits(&terminates)?, look_for_stall)?
     } else {
-        return Ok(());
+        scheduler.ask("termination", &terminates, stalls::search)?
     };
 
     if ledger.violation().is_some() || ledger.is_proved() {
@@ -355,21 +379,4 @@ fn test_termination(
         scheduler.adopt(ledger.evidence);
     }
     Ok(())
-}
-
-/// Makes the random runs and the guided searches of a check without a theorem.
-fn look_for_stall(scheduler: &mut Scheduler, terminates: &Experiment) -> Result<()> {
-    guided::sample(scheduler, terminates)?;
-    guided::search(scheduler, terminates)
-}
-
-/// Returns false for a protocol of the catalogue as it stands, whose claims the tests confirm.
-fn is_untried(asked: &Experiment) -> bool {
-    let is_usual_value = |(key, value): (&String, &String)| {
-        let mut parameters = asked.descriptor.parameters.iter();
-        parameters.any(|parameter| parameter.key == key && parameter.values[0] == value)
-    };
-    !asked.capabilities.trusts_declarations()
-        || asked.mutant.is_some()
-        || !asked.question.subject.set.iter().all(is_usual_value)
 }

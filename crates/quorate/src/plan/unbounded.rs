@@ -46,6 +46,7 @@ use super::breadth_first::{
     self, BRIEF, SHORT_LIVENESS, USUAL, is_cut_off, is_shallow, is_unanswered, may_deepen, scaled,
 };
 use super::deepening::{self, Deepening};
+use super::guided::PROBE;
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
 use super::{ballots, finite, follow_up, guided, smaller_cases};
@@ -59,9 +60,7 @@ use crate::scope::Limit;
 use crate::task::Task;
 use crate::work::Work;
 
-/// The work of the random runs that tell early whether anything breaks.
-pub(super) const PROBE: Work = Work::EVENT.times(20_000);
-/// The same for code that is replayed. Its states never merge, so random runs reach a deep bug long
+/// The work of a probe for code that is replayed. Its states never merge, so random runs reach a deep bug long
 /// before a breadth-first search does, and the usual work would pay for only one or two of them.
 const REPLAY_PROBE: Work = PROBE.times(16);
 /// The work of a search that ends before a smaller case would be worth its start.
@@ -450,11 +449,27 @@ fn search_named_liveness(
     let search = Search { liveness: Some(liveness), ..Search::WHOLE };
     scheduler.run("first search", &narrow, Engine::Search(search), Some(USUAL))?;
 
+    // Beside safety, the proof for all ballots has its place among the later stages. And a question
+    // about all ballots comes here only after that proof has failed.
+    let is_tried = scheduler.ledger.asked.task == Task::AllBallots;
+    if is_main && !is_tried && !stalls && scheduler.ledger.is_unproved() {
+        ballots::prove_termination(scheduler, asked)?;
+    }
+
     if scheduler.ledger.is_unproved() {
         guided::search(scheduler, asked)?;
     }
-    if is_out_of_work(&scheduler.ledger, &narrow) {
+    if is_out_of_work(&scheduler.ledger, &narrow) && !scheduler.ledger.has_other_proof() {
         run_last_search(scheduler, &narrow, breadth_first::as_asked(asked))?;
+    }
+
+    // For a standard problem these searches only look for bugs, so naming its liveness must not
+    // leave open what a plain check calls tested.
+    if !asked.descriptor.has_own_problem && is_out_of_work(&scheduler.ledger, &narrow) {
+        scheduler.forget_searches(Stop::States);
+        if scheduler.ledger.is_unproved() {
+            guided::sample(scheduler, asked)?;
+        }
     }
     Ok(narrow)
 }

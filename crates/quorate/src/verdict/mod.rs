@@ -393,8 +393,7 @@ impl Report {
         let violated = self.violated();
         for condition in &self.asked.conditions {
             if !violated.contains(&condition.name) {
-                let unknown = condition.unknown_word(&self.asked);
-                self.notes.extend(unknown.map(|(word, hint)| Note::UnknownWord { word, hint }));
+                self.notes.extend(condition.unknown_word(&self.asked));
             }
             let unmatched = condition.unmatched();
             self.notes.extend(unmatched.map(|(field, values)| Note::NeverMatched(field, values)));

@@ -115,6 +115,13 @@ impl FieldTest {
         }
     }
 
+    /// Returns true if a whole dynamic field is compared with a word or a text. Only an assignment
+    /// can make such a test true, and no change within a container.
+    pub(super) fn is_of_text(&self) -> bool {
+        let Test::EqualsDynamic(literal) = &self.test else { return false };
+        self.path.is_empty() && matches!(literal.syntax, Syntax::Bare | Syntax::Quoted(_))
+    }
+
     /// Refuses a test that does not fit what a Python attribute holds at the start. An order or
     /// `has` may fit a later content, so they are left to the search.
     fn check_initial(&self, content: &Term, words: &Vocabulary) -> Result<(), String> {

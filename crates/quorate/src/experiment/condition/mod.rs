@@ -33,6 +33,7 @@ pub(super) use self::field_test::InitialFields;
 use self::field_test::{FieldTest, OPERATORS, unknown};
 use self::typed::Vocabulary;
 use crate::error::{Error, Result, refuse};
+use crate::note::Note;
 use crate::script::read_id;
 
 /// The prefix of the name of a requirement that asks whether something can happen.
@@ -141,10 +142,9 @@ impl Condition {
         })
     }
 
-    /// Returns a word that a test names, although no field has ever had it and the protocol's code
-    /// does not have it either. The second text ends the sentence, with a similar word if there is
-    /// one.
-    pub(crate) fn unknown_word(&self, protocol: &CatalogueEntry) -> Option<(String, String)> {
+    /// Returns the note on a word that a test names, although its field has never had it and the
+    /// protocol's code cannot put it there.
+    pub(crate) fn unknown_word(&self, protocol: &CatalogueEntry) -> Option<Note> {
         let known = protocol.words.as_ref()?;
         for atom in &self.atoms {
             let Atom::Field { test, contents_seen } = atom else { continue };
@@ -152,10 +152,17 @@ impl Condition {
                 continue;
             }
 
-            let mut named = test.named_words(&self.words).into_iter();
-            if let Some(word) = named.find(|word| !known.contains(word)) {
-                let near = hint(&word, known.iter().map(String::as_str));
-                return Some((word, if near.is_empty() { ".".into() } else { near }));
+            let mut assigned = protocol.assigned_words.iter();
+            let assigned = assigned.find(|(field, _)| field == test.field && test.is_of_text());
+            for word in test.named_words(&self.words) {
+                if !known.contains(&word) {
+                    let near = hint(&word, known.iter().map(String::as_str));
+                    let hint = if near.is_empty() { ".".into() } else { near };
+                    return Some(Note::UnknownWord { word, hint });
+                }
+                if assigned.is_some_and(|(_, words)| !words.contains(&word)) {
+                    return Some(Note::UnassignedWord { word, field: test.field });
+                }
             }
         }
         None
