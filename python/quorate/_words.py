@@ -127,7 +127,9 @@ def _texts_of(
             return constants.get(name)
         case ast.Name(name):
             codes = with_nested(function.__code__)
-            if any(name in code.co_varnames + code.co_cellvars + code.co_freevars for code in codes):
+            if any(
+                name in code.co_varnames + code.co_cellvars + code.co_freevars for code in codes
+            ):
                 return None
             text = function.__globals__.get(name)
             return {text} if type(text) is str else None

@@ -153,12 +153,22 @@ def assert_laws(target, folder, ways):
                     assert_not_weaker(narrow, wide)
         answers += filter(None, narrower)
 
+    if "named" in ways and not plain.is_violated:
+        # Naming one requirement narrows the question too. That of progress has engines of its own.
+        for name in sorted(plain.statuses.keys() & {"agreement", "termination", "totality"}):
+            named = ask(target, "--require", name)
+            assert_not_weaker(named, plain)
+            for wide in filter(None, [ask(target, "--require", name, "--rounds", "any")]):
+                assert_not_weaker(named, wide)
+                answers.append(wide)
+            answers.append(named)
+
     for first in answers:
         for second in answers:
             assert_consistent(first, second)
 
 
-ALL_WAYS = ["same", "wider", "narrower"]
+ALL_WAYS = ["same", "wider", "narrower", "named"]
 
 
 def catalogue():
@@ -255,6 +265,8 @@ REPORTED = [
     ("heartbeat.py --rounds any --require termination", 12, ["faults      none"]),
     ("heartbeat.py --rounds any --require termination --no-theorem", 12, ["faults      none"]),
     ("heartbeat.py", 0, ["^proved for all n", "Termination is not promised, and is violated"]),
+    ("heartbeat.py --max-timeouts 1 --require termination", 12, ["the run repeats"]),
+    ("short_timeout.py", 0, ["^proved for all n", "Termination is not promised, and is violated"]),
     ("short_timeout.py --all-sizes --require termination", 12, ["faults      none"]),
     ("never_decides.py --all-sizes", 20, ["^not-tested: agreement"]),
     ("reachable_dropped.py --all-sizes", 20, ["not reached: decision"]),
@@ -335,10 +347,11 @@ def test_a_setting_with_more_states_than_the_first_is_searched():
     assert "bits=4" in str(verdict := q.check(Codes)) and verdict.violated
 
 
-def test_a_setting_that_misses_a_reachable_state_is_not_called_proved():
+@pytest.mark.parametrize(("other", "is_reached"), [(0, False), (2, True)])
+def test_a_setting_is_called_proved_only_if_it_has_the_reachable_states(other, is_reached):
     class Lamp(q.Protocol, n=1):
         problem, faults = None, "none"
-        top = q.parameter(1, 0)
+        top = q.parameter(1, other)
         level = 0
 
         @q.action
@@ -346,12 +359,12 @@ def test_a_setting_that_misses_a_reachable_state_is_not_called_proved():
             self.level = self.top
 
         def invariant(self):
-            return self.level < 2
+            return self.level < 3
 
         def reachable_light(self):
-            return self.level == 1
+            return self.level > 0
 
-    assert "only top=1" in str(q.check(Lamp))
+    assert ("only top=1" not in str(q.check(Lamp))) == is_reached
 
 
 def test_a_verdict_names_the_only_setting_that_it_is_about():
@@ -387,6 +400,82 @@ def test_a_timeout_that_only_fast_messages_beat_violates_termination(write):
     assert done.returncode == 12 and "faults      none" in done.stdout, done.stdout
 
 
+def impatient_paxos(write, boots):
+    """Returns a Paxos whose timeout is too short from that many boots on."""
+    count = f"self.boots = min(self.boots + 1, {boots})\n        "
+    return changed_paxos(
+        write,
+        ("    def start(self):\n        ", f"    def start(self):\n        {count}"),
+        ("    def start(", "    boots = q.durable(0)\n\n    def start("),
+        ('"retry", 100', f'"retry", 100 if self.boots < {boots} else 12'),
+    )
+
+
+@pytest.mark.parametrize(
+    ("way", "options"),
+    rows(
+        [("theorem", []), ("turns", ["--no-theorem", "--rounds", "any", "--inputs", "0,0,0"])],
+        slow=["turns"],
+    ),
+)
+def test_a_timeout_that_is_too_short_after_a_restart_violates_termination(way, options, write):
+    file = impatient_paxos(write, boots=2)
+    done = quorate("check", file, "--timing", "partial", "--require", "termination", *options)
+    assert done.returncode == 12, done.stdout
+
+
+@pytest.mark.full_size
+def test_a_stall_that_only_a_guided_search_finds_violates_termination(write):
+    file = impatient_paxos(write, boots=3)
+    done = quorate("check", file, "--timing", "partial", "--require", "termination", "-v")
+    assert done.returncode == 12, done.stdout
+    assert re.search(r"^  theorem .* proved$", done.stdout, re.M)
+    assert re.search(r"^  termination +views .* violates termination$", done.stdout, re.M)
+
+
+@pytest.mark.parametrize("budget", sized(short=["0.6s"], full=["0.3s", "0.6s", "1s", "2s"]))
+def test_a_budget_that_ends_before_the_runs_without_faults_proves_no_termination(budget):
+    options = ["--require", "termination", "--budget", budget]
+    done = quorate("check", "short_timeout.py", *options, cwd=CASES)
+    assert done.returncode in (12, 20) and "terminates" not in done.stdout, done.stdout
+
+
+def test_a_certificate_does_not_claim_the_termination_that_a_run_has_violated(tmp_path):
+    file = tmp_path / "certificate.json"
+    quorate("check", "heartbeat.py", "--all-sizes", "--certificate", file, cwd=CASES)
+    verified = quorate("prove", "verify", file, cwd=CASES).stdout
+    assert verified.startswith("verified: agreement") and "termin" not in verified
+
+
+@pytest.mark.full_size
+@pytest.mark.parametrize(
+    ("question", "status"),
+    [
+        ("chandra-toueg", "holds"),
+        ("paxos --inputs 0,-,-", "no-violation"),
+        ("paxos --allow optional-requests", "no-violation"),
+    ],
+)
+def test_naming_termination_does_not_leave_it_open(question, status):
+    assert ask(*question.split(), "--require", "termination").statuses["termination"] == status
+
+
+def test_a_theorem_answers_a_question_about_any_rounds_without_crashes():
+    answer = ask("paxos.py", "--rounds", "any", "--max-crashes", 0)
+    assert answer.scope("agreement").sizes == answer.scope("termination").sizes == "all n > 2f"
+
+
+@pytest.mark.full_size
+def test_bounds_that_no_search_can_reach_keep_the_proof_for_all_ballots():
+    assert ask("p05_vr.py", "--max-timeouts", 8).proves_whole("agreement", (3, 1))
+
+
+@pytest.mark.parametrize("option", ["--max-restarts 1", "--max-crashes 1", "--traitor p0=silent"])
+def test_a_theorem_accepts_no_question_that_a_search_refuses(option):
+    for engine in [], ["--no-theorem"]:
+        assert quorate("check", "bracha", *option.split(), *engine).returncode == 2
+
+
 @pytest.mark.full_size
 def test_termination_can_be_required_for_any_rounds():
     answer = ask("paxos.py", "--rounds", "any", "--require", "termination")
@@ -409,6 +498,44 @@ def test_a_word_of_a_docstring_is_no_value(write):
     assert "boss" in text
     done = quorate("check", write(text), "--require", "never role = boss")
     assert done.returncode == 20 and "no such word" in done.stdout, done.stdout
+
+
+VOTER = """
+LEADER = "leader"
+
+class Node(q.Protocol, n=2, f=0):
+    BOSS = "boss"
+    role, turns = "follower", 0
+
+    def on_input(self):
+        self.role = "candidate"
+        self.send(1 - self.me, "vote")
+
+    def on_message(self, sender, message):
+        if message == "never sent":
+            {}
+
+    def invariant_has_role(self):
+        assert self.role
+"""
+
+
+@pytest.mark.parametrize(
+    ("statement", "word", "code"),
+    [
+        ('self.role = "leader"', "vote", 20),
+        ('self.role = "leader"', "leader", 0),
+        ("self.turns, self.role = 1, LEADER if self.turns else self.BOSS", "vote", 20),
+        ("self.turns, self.role = 1, LEADER if self.turns else self.BOSS", "leader", 0),
+        ("self.turns, self.role = 1, LEADER if self.turns else self.BOSS", "boss", 0),
+        ("self.role = message", "vote", 0),
+        ('setattr(self, "role", message)', "vote", 0),
+    ],
+)
+def test_a_word_counts_only_if_the_code_can_assign_it_to_the_field(statement, word, code, write):
+    done = quorate("check", write(VOTER.format(statement)), "--require", f"never role = {word}")
+    assert done.returncode == code, done.stdout + done.stderr
+    assert ("never assigns that to role" in done.stdout) == (code == 20)
 
 
 def test_a_refusal_comes_before_any_search():
