@@ -27,6 +27,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, NamedTuple
 
 from ._always_true import Conditions, Lint
+from ._api import Protocol, Rounds
 from ._calls import Calls, computes_names, names_in
 from ._continuations import Programs
 from ._errors import BUGS, NeedsReplay, Place, ProtocolError
@@ -225,7 +226,8 @@ class Coverage:
 
         # `declaration.rs` sets the points of changes itself, and expects them to come first.
         fields = sorted({*inspection.assigned, *durable})
-        self._changes = {name: self._add(Point("change", name)) for name in fields}
+        watched = sorted({*fields, *self._unassigned_defaults()})
+        self._changes = {name: self._add(Point("change", name)) for name in watched}
         self._mentions: dict[str, int] = {}
         for name in (*fields, "output"):
             self._mentions[name] = self._add(Point("mention", name))
@@ -263,6 +265,19 @@ class Coverage:
         """Adds a point, and returns its number."""
         self.points.append(point)
         return len(self.points) - 1
+
+    def _unassigned_defaults(self) -> Iterator[str]:
+        """Yields the class attributes that look like the first value of a variable.
+
+        If a typo keeps every handler from assigning one, an invariant about it is never tested.
+        """
+        for cls in self._inspection.classes:
+            for name, default in vars(cls).items():
+                is_plain = type(default) in (bool, int, str, type(None))
+                is_variable = name.islower() and not name.startswith("__")
+                is_declaration = hasattr(Protocol, name) or hasattr(Rounds, name)
+                if is_plain and is_variable and not is_declaration:
+                    yield name
 
     def change_of(self, attribute: str) -> int:
         """Returns the point which says that an attribute has changed, or 0 if it has none."""

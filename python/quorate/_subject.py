@@ -30,6 +30,7 @@ from typing import Any, NoReturn
 from . import _core, _virtual
 from ._anonymous import Machine, machine
 from ._api import Protocol, Service
+from ._assigned import assigned_words_of
 from ._automaton import automaton
 from ._declaration import REPLAY_SETTINGS, Declaration, roots_of
 from ._driver import Driver, growth_error
@@ -43,7 +44,7 @@ from ._properties import read_properties
 from ._replay import Histories
 from ._roles import RoleClass
 from ._source import forget_files, hash_of_files
-from ._words import assigned_words_of, words_of
+from ._words import words_of
 
 #: The largest value of a bound of a replay.
 REPLAY_BOUND_MAX = 1000

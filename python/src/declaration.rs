@@ -41,7 +41,7 @@ pub(crate) struct Declaration {
     pub(crate) guarantees: Vec<String>,
     /// The words of its code.
     pub(crate) words: Vec<String>,
-    /// The words that it assigns to each attribute that gets only constants.
+    /// The texts and whole numbers that it assigns to each attribute that gets only constants.
     pub(crate) assigned_words: Vec<(String, Vec<String>)>,
     /// Whether the class says which faults it is for.
     pub(crate) declares_faults: bool,

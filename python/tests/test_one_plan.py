@@ -414,14 +414,32 @@ def impatient_paxos(write, boots):
 @pytest.mark.parametrize(
     ("way", "options"),
     rows(
-        [("theorem", []), ("turns", ["--no-theorem", "--rounds", "any", "--inputs", "0,0,0"])],
-        slow=["turns"],
+        [
+            ("theorem", []),
+            ("larger", ["-n", "5"]),
+            ("bounded", ["--max-restarts", "any"]),
+            ("all-sizes", ["--all-sizes", "-f", "2"]),
+            ("turns", ["--no-theorem", "--rounds", "any", "--inputs", "0,0,0"]),
+        ],
+        slow=["bounded", "all-sizes", "turns"],
     ),
 )
 def test_a_timeout_that_is_too_short_after_a_restart_violates_termination(way, options, write):
     file = impatient_paxos(write, boots=2)
     done = quorate("check", file, "--timing", "partial", "--require", "termination", *options)
     assert done.returncode == 12, done.stdout
+
+
+@pytest.mark.full_size
+def test_a_stall_after_a_restart_says_nothing_of_runs_without_crashes(write):
+    options = ["--timing", "partial", "--require", "termination", "--max-crashes", "0"]
+    assert quorate("check", impatient_paxos(write, boots=2), *options).returncode == 0
+
+
+@pytest.mark.full_size
+def test_a_stall_of_the_usual_group_withdraws_the_termination_of_a_larger_one(write):
+    options = ["--timing", "partial", "--require", "termination", "-n", "4"]
+    assert ask(impatient_paxos(write, boots=3), *options).statuses["termination"] != "holds"
 
 
 @pytest.mark.full_size
@@ -458,6 +476,80 @@ def test_a_certificate_does_not_claim_the_termination_that_a_run_has_violated(tm
 )
 def test_naming_termination_does_not_leave_it_open(question, status):
     assert ask(*question.split(), "--require", "termination").statuses["termination"] == status
+
+
+@pytest.mark.parametrize(
+    ("question", "name"),
+    [
+        ("paxos.py --inputs 0,1,0", "validity-proposed"),
+        ("two-phase-commit -n 6 --inputs 1,1,1,1,1,1", "commit-validity"),
+    ],
+)
+def test_given_inputs_keep_the_theorem(question, name):
+    for named in [], ["--require", name]:
+        answer = ask(*question.split(), *named)
+        assert answer.proves_whole(name, answer.group), answer
+
+
+@pytest.mark.full_size
+def test_an_invariant_beyond_any_search_keeps_the_proof_for_all_ballots(write):
+    invariant = """    def invariant_order(self):
+        return self.accepted is None or self.accepted[0] <= self.promised
+
+    def on_message("""
+    file = changed_paxos(write, ("    def on_message(", invariant))
+    answer = ask(file, "--inputs", "0,1,-", "--max-timeouts", 3, "--require", "order")
+    assert answer.proves_whole("order", (3, 1)), answer
+
+
+class Undecided(q.ThresholdRounds):
+    faults, bound = "byzantine", "n > 4f"
+    phase_rounds, has_king = 2, True
+    promises = ["agreement"]
+
+    def start(self, value):
+        self.x = value
+
+    def send(self, step):
+        return self.x
+
+    def receive(self, step, votes):
+        self.x, _ = votes.most_frequent(default=0)
+        if votes.is_last and self.n < 0:
+            self.decide(self.x)
+
+
+@pytest.mark.parametrize("options", [{"n": 101}, {"all_sizes": True}])
+def test_rounds_that_never_decide_exercise_no_theorem(options):
+    assert q.check(Undecided, **options).statuses["agreement"] == "not-exercised"
+
+
+def test_an_invariant_about_an_attribute_that_nothing_assigns_is_not_tested():
+    class Lock(q.Protocol, n=2):
+        holds = False
+
+        def on_input(self):
+            self.hold = True
+
+        @staticmethod
+        def invariant_mutex(processes):
+            return sum(process.holds for process in processes) <= 1
+
+    assert q.check(Lock).statuses["mutex"] == "not-exercised"
+
+
+def test_bounds_do_not_hide_the_last_of_many_settings():
+    class Dial(q.Protocol, n=2):
+        top = q.parameter(range(1, 21))
+        level = 0
+
+        def on_input(self):
+            self.level = self.top
+
+        def invariant(self):
+            return self.level < 20
+
+    assert "top=20" in str(verdict := q.check(Dial, max_crashes=1)) and verdict.violated
 
 
 def test_a_theorem_answers_a_question_about_any_rounds_without_crashes():
@@ -507,13 +599,19 @@ class Node(q.Protocol, n=2, f=0):
     BOSS = "boss"
     role, turns = "follower", 0
 
+    def start(self):
+        self.seen = set()
+
     def on_input(self):
-        self.role = "candidate"
+        self.become("candidate")
         self.send(1 - self.me, "vote")
 
     def on_message(self, sender, message):
         if message == "never sent":
             {}
+
+    def become(self, role):
+        self.role = role
 
     def invariant_has_role(self):
         assert self.role
@@ -528,6 +626,10 @@ class Node(q.Protocol, n=2, f=0):
         ("self.turns, self.role = 1, LEADER if self.turns else self.BOSS", "vote", 20),
         ("self.turns, self.role = 1, LEADER if self.turns else self.BOSS", "leader", 0),
         ("self.turns, self.role = 1, LEADER if self.turns else self.BOSS", "boss", 0),
+        ('self.role = "the leader"', "leader", 20),
+        ('self.role = "leader"', "1", 20),
+        ('self.become(role="leader")', "leader", 0),
+        ("self.become(message)", "vote", 0),
         ("self.role = message", "vote", 0),
         ('setattr(self, "role", message)', "vote", 0),
     ],
@@ -536,6 +638,14 @@ def test_a_word_counts_only_if_the_code_can_assign_it_to_the_field(statement, wo
     done = quorate("check", write(VOTER.format(statement)), "--require", f"never role = {word}")
     assert done.returncode == code, done.stdout + done.stderr
     assert ("never assigns that to role" in done.stdout) == (code == 20)
+
+
+@pytest.mark.parametrize(
+    ("condition", "reason"), [("role = p7", "no process p7"), ("seen = vote", "a container")]
+)
+def test_a_condition_that_no_content_can_meet_is_refused(condition, reason, write):
+    done = quorate("check", write(VOTER.format("pass")), "--require", f"never {condition}")
+    assert done.returncode == 2 and reason in done.stderr, done.stdout + done.stderr
 
 
 def test_a_refusal_comes_before_any_search():

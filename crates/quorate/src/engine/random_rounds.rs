@@ -36,6 +36,14 @@ const FEW_LIES: u64 = 64;
 /// A run, with the index of the first requirement that it violates.
 type Violation = (ScriptedRun<AnyRounds>, usize);
 
+/// What some random runs have exercised. In each set, bit k stands for rule or requirement k.
+#[derive(Default)]
+pub(super) struct Seen {
+    pub(super) rules: u64,
+    /// The requirements that are watched, and that no run so far could have violated.
+    pub(super) unexercised: u64,
+}
+
 /// A random adversary that collects the messages sent, for Byzantine processes to reuse. It aborts
 /// the run if the protocol declares Byzantine messages of its own.
 struct MessageSamplingAdversary<'l> {
@@ -143,16 +151,19 @@ impl RoundsRunner<'_> {
     }
 
     /// Returns the first requirement that a run violates, or an error if it leaves the model. Adds
-    /// the rules that it executes to `rules`.
+    /// what it exercises to `seen`.
     fn violated(
         &self,
         inputs: &[Option<AnyData>],
         faulty: &ProcessSet,
         adversary: &mut dyn RoundAdversary<AnyRounds>,
-        rules: &mut u64,
+        seen: &mut Seen,
     ) -> Result<Option<usize>, String> {
         let done = run(self.arena(), &self.model, inputs, faulty.clone(), adversary, None)?;
-        *rules |= done.cited;
+        seen.rules |= done.cited;
+        if seen.unexercised != 0 {
+            seen.unexercised &= !self.exercised_among(seen.unexercised, &done, inputs);
+        }
         Ok(done.check(&self.monitors).iter().position(|checked| checked.violation.is_some()))
     }
 
@@ -160,11 +171,11 @@ impl RoundsRunner<'_> {
     pub(super) fn random_violation(
         &self,
         seed: u64,
-        rules: &mut u64,
+        seen: &mut Seen,
     ) -> Result<Option<Violation>, String> {
         let (mut adversary, inputs, faulty) = self.sample_setup(seed);
         let inputs = erase_inputs(&inputs);
-        let violated = self.violated(&inputs, &faulty, &mut adversary, rules)?;
+        let violated = self.violated(&inputs, &faulty, &mut adversary, seen)?;
         Ok(violated.map(|index| (ScriptedRun { inputs, faulty, script: adversary.script }, index)))
     }
 
@@ -172,12 +183,12 @@ impl RoundsRunner<'_> {
     pub(super) fn split_violation(
         &self,
         seed: u64,
-        rules: &mut u64,
+        seen: &mut Seen,
     ) -> Result<Option<Violation>, String> {
         let mut adversary = SplittingAdversary::new(self, seed);
         let inputs = erase_inputs(&adversary.inputs);
         let faulty = adversary.traitors.clone();
-        let violated = self.violated(&inputs, &faulty, &mut adversary, rules)?;
+        let violated = self.violated(&inputs, &faulty, &mut adversary, seen)?;
         Ok(violated.map(|index| (ScriptedRun { inputs, faulty, script: adversary.script }, index)))
     }
 
@@ -200,7 +211,8 @@ impl RoundsRunner<'_> {
             }
             let mut script = found.script.clone();
             script.faults.remove(position);
-            let violated = self.violated(&found.inputs, &found.faulty, &mut script, &mut 0);
+            let violated =
+                self.violated(&found.inputs, &found.faulty, &mut script, &mut Seen::default());
             if violated == Ok(Some(requirement)) {
                 found.script = script;
             }

@@ -235,12 +235,21 @@ impl<'e> RoundsRunner<'e> {
         done: &FinishedSynchronousRun<AnyRounds>,
         inputs: &[Option<Value>],
     ) -> u64 {
-        let Experiment { task, group, domain, .. } = *self.experiment;
         let all = (1 << self.monitors.len()) - 1;
-        if task != Task::Run {
+        if self.experiment.task != Task::Run {
             return all;
         }
+        self.exercised_among(all, done, &erase_inputs(inputs))
+    }
 
+    /// Returns those of a set of requirements that a run with these `inputs` could have violated.
+    pub(super) fn exercised_among(
+        &self,
+        all: u64,
+        done: &FinishedSynchronousRun<AnyRounds>,
+        inputs: &[Option<AnyData>],
+    ) -> u64 {
+        let Experiment { group, domain, .. } = *self.experiment;
         let (observations, end) = (&done.observations, &done.end);
         let decisions = group.processes().filter_map(|who| observations.decision(who));
         let outputs = outputs_to_try(decisions.map(|(output, _)| output), (group, domain));
@@ -249,10 +258,9 @@ impl<'e> RoundsRunner<'e> {
         // The correct processes are alike for this purpose, and a large group has thousands.
         let correct = group.processes().filter(|who| end.correct(*who));
         let faulty = group.processes().filter(|who| !end.correct(*who));
-        let inputs = erase_inputs(inputs);
         for who in correct.take(EXAMINED_MAX).chain(faulty.take(EXAMINED_MAX)) {
             let blank = AnyRounds::observations(&self.config, group);
-            let before = before_decision::<AnyProblem>(blank, (observations, end), &inputs, who);
+            let before = before_decision::<AnyProblem>(blank, (observations, end), inputs, who);
             exercised |=
                 tested_requirements(&self.monitors, all & !exercised, (&before, end), &outputs);
         }

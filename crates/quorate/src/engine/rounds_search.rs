@@ -42,6 +42,7 @@ use quorate_simulator::semantics::RoundSetup;
 use quorate_trace::validator::CounterexampleKind;
 
 use crate::assumed::Assumed;
+use crate::engine::random_rounds::Seen;
 use crate::engine::{RoundsRunner, check_unscripted, search_budget};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Counterexample, Evidence, Explored, Finding, OpenReason, Source, Stop};
@@ -178,7 +179,7 @@ impl RoundsRunner<'_> {
             match answer.stopped {
                 None => self.cross_check(transitions, is_assumed, &mut evidence)?,
                 Some(why) if self.has_traitors() && why != StopReason::Halt => {
-                    self.add_samples(&mut evidence, None)?
+                    self.add_samples(&mut evidence, None, &mut Seen::default())?
                 }
                 Some(_) => {}
             }
@@ -278,7 +279,8 @@ impl RoundsRunner<'_> {
             u64::from(self.experiment.group.n).pow(2) * u64::from(self.last_round).max(1);
         let messages = MESSAGES_MIN.max(transitions / TRANSITIONS_PER_MESSAGE);
         let mut seeds = 0..messages.div_ceil(messages_per_run).min(RUNS_MAX);
-        let Some(found) = seeds.find_map(|seed| self.random_violation(seed, &mut 0).transpose())
+        let Some(found) =
+            seeds.find_map(|seed| self.random_violation(seed, &mut Seen::default()).transpose())
         else {
             return Ok(());
         };
@@ -303,11 +305,14 @@ impl RoundsRunner<'_> {
     /// Makes random runs of a group that is too large to search.
     pub(super) fn sample(&self, work: Option<Work>) -> Result<Evidence> {
         let mut evidence = Evidence::new(self.experiment);
-        self.add_samples(&mut evidence, work)?;
+        let mut seen = Seen { rules: 0, unexercised: (1 << self.required.len()) - 1 };
+        self.add_samples(&mut evidence, work, &mut seen)?;
         if evidence.findings.is_empty() && evidence.statistics.runs > 0 {
-            evidence
-                .findings
-                .extend(self.required.iter().map(|required| (*required, Finding::Sampled)));
+            for (index, required) in self.required.iter().enumerate() {
+                let is_vacuous = seen.unexercised >> index & 1 == 1;
+                let finding = if is_vacuous { Finding::Vacuous } else { Finding::Sampled };
+                evidence.findings.push((*required, finding));
+            }
         }
         if evidence.stopped.is_none() && self.experiment.is_time_up() {
             evidence.stopped = Some(Stop::TIME);
@@ -322,7 +327,12 @@ impl RoundsRunner<'_> {
 
     /// Makes random runs until one has a violation, or the work is done. In three of four, traitors
     /// split the group.
-    fn add_samples(&self, evidence: &mut Evidence, work: Option<Work>) -> Result<()> {
+    fn add_samples(
+        &self,
+        evidence: &mut Evidence,
+        work: Option<Work>,
+        seen: &mut Seen,
+    ) -> Result<()> {
         let experiment = self.experiment;
         // Each shard of a check makes its share of the runs, from a seed of its own.
         let shard = experiment.question.sweep.shard.unwrap_or(Shard::WHOLE);
@@ -332,7 +342,8 @@ impl RoundsRunner<'_> {
         let runs = experiment.share_of(SAMPLE_RUNS).div_ceil(shard.count).min(affordable);
 
         let progress = SweepProgress::default();
-        simulating(&progress, runs, || self.add_runs(evidence, random, runs, &progress))?;
+        simulating(&progress, runs, || self.add_runs(evidence, random, runs, &progress, seen))?;
+        evidence.statistics.fired_rules |= seen.rules;
         evidence.work += work_per_run.times(evidence.statistics.runs);
         if progress.stop.into_inner() {
             evidence.stopped = Some(Stop::HALT);
@@ -347,6 +358,7 @@ impl RoundsRunner<'_> {
         mut random: Random,
         runs: u64,
         progress: &SweepProgress,
+        seen: &mut Seen,
     ) -> Result<()> {
         let experiment = self.experiment;
         for run in 1..=runs {
@@ -356,11 +368,10 @@ impl RoundsRunner<'_> {
             progress.runs.store(run, Relaxed);
             evidence.statistics.runs = run;
 
-            let rules = &mut evidence.statistics.fired_rules;
             let found = if self.has_traitors() && run % 4 > 0 {
-                self.split_violation(random.bits(), rules)
+                self.split_violation(random.bits(), seen)
             } else {
-                self.random_violation(random.bits(), rules)
+                self.random_violation(random.bits(), seen)
             };
             if let Some((found, requirement)) = found.map_err(Error::Defect)? {
                 let run = self.replay(&self.minimised(found, requirement))?;

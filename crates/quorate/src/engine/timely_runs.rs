@@ -8,7 +8,8 @@ use quorate_simulator::{CheckedRun, Probability, RunPlan};
 
 use crate::engine::{NetworkRunner, TERMINATION};
 use crate::error::Result;
-use crate::evidence::{Counterexample, Evidence, Finding, Source, Stop};
+use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source, Stop};
+use crate::experiment::Required;
 use crate::work::Work;
 
 impl NetworkRunner<'_> {
@@ -21,7 +22,8 @@ impl NetworkRunner<'_> {
 
         // A timeout that is a little too short shows only if the messages take as long as they may.
         let slowest = self.timely_run(&with_longest_delays(plan.clone()), work, Source::Calm);
-        if slowest.is_violated() || slowest.stopped.is_some() {
+        let is_cut_off = slowest.findings.iter().any(|(_, finding)| finding.is_open());
+        if slowest.is_violated() || slowest.stopped.is_some() || is_cut_off {
             return Ok(slowest);
         }
         Ok(self.timely_run(&plan, work, Source::Calm).after(slowest.work))
@@ -85,8 +87,11 @@ impl NetworkRunner<'_> {
         }
 
         let CheckedRun { outcome, violations, .. } = checked;
-        if outcome.truncated {
-            evidence.stopped = self.experiment.is_time_up().then_some(Stop::TIME);
+        if outcome.truncated && self.experiment.is_time_up() {
+            evidence.stopped = Some(Stop::TIME);
+        } else if outcome.truncated {
+            let open = |required: &Required| (*required, Finding::Open(OpenReason::Truncated));
+            evidence.findings.extend(self.required.iter().map(open));
         } else if let Some(&(index, _)) = violations.first() {
             evidence.findings.push(self.violation(plan, index, source));
         } else if outcome.done_at.is_some() {

@@ -55,6 +55,11 @@ pub(crate) fn exceeds_limits(asked: &Experiment, found: &Counterexample) -> bool
     asked.scope.exceeded_limit(&found.run.facts(found.ending)).is_some()
 }
 
+/// Returns true if a counterexample is a run of the question, or of one of its variations.
+pub(crate) fn is_in_scope(asked: &Experiment, found: &Counterexample) -> bool {
+    broken_key(asked, found).is_none() && !exceeds_limits(asked, found)
+}
+
 /// Checks that a run violates the requirement, and keeps to all that the question says.
 pub(super) fn admit(asked: &Experiment, required: &Required, found: &Counterexample) -> Result<()> {
     let name = required.name;

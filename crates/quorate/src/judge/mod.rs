@@ -45,7 +45,7 @@ use quorate_kernel::any::is_no_panic;
 use quorate_trace::Outcome;
 
 use self::admission::admit;
-pub(crate) use self::admission::{exceeds_limits, needs_asynchrony};
+pub(crate) use self::admission::{exceeds_limits, is_in_scope, needs_asynchrony};
 use self::grounds::Grounds;
 pub(crate) use self::grounds::Violation;
 pub(crate) use self::proofs::needs_proof;

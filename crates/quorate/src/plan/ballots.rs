@@ -26,7 +26,9 @@
 //!   machine. The *budget* is the user's limit on real time.
 
 use quorate_catalogue::coverage::Covered;
+use quorate_kernel::Problem as _;
 use quorate_kernel::any::is_no_panic;
+use quorate_problems::Consensus;
 
 use super::bounds::inputs_of_proposers;
 use super::guided::PROBE;
@@ -142,19 +144,11 @@ fn names_open_termination(scheduler: &Scheduler, asked: &Experiment) -> Result<b
 /// Does the work of [`prove`] if the question names termination.
 fn prove_with_termination(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
     let required = asked.requirements()?.required;
-    let termination = attempt_termination(scheduler, asked)?;
-    if termination.finding(TERMINATION).is_some_and(Finding::holds) {
-        let mut question = asked.question.clone();
-        question.subject.require = vec![TERMINATION.into()];
-        let ledger = scheduler.ask("termination", &asked.with(question)?, stalls::search)?;
-        if ledger.violation().is_some() {
-            scheduler.adopt(ledger.evidence);
-            return Ok(Ending::Done);
-        }
-        // The runs that were left out might have stalled.
-        if scheduler.ledger.is_stopped() {
-            return Ok(Ending::Done);
-        }
+    let mut termination = attempt_termination(scheduler, asked)?;
+    if termination.finding(TERMINATION).is_some_and(Finding::holds)
+        && let Some(refutation) = stalls::refute(scheduler, asked)?
+    {
+        termination = refutation;
     }
 
     let holds = |name| termination.finding(name).is_some_and(Finding::holds);
@@ -290,6 +284,9 @@ fn work_of_proof(asked: &Experiment) -> Work {
         Some(time) if is_asked => ASKED_WORK.max(Work::seconds(0.7 * time.as_secs_f64())),
         Some(time) => Work::of_proofs_within(time),
         None if is_asked => ASKED_WORK,
+        // The alternative is a search without a limit. But the proof for a log bounds its length,
+        // and so seldom answers such a question.
+        None if asked.is_bounded() && asked.descriptor.problem == Consensus::NAME => ASKED_WORK,
         None => USUAL_WORK,
     }
 }

@@ -72,8 +72,9 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     }
     let searches = Searches::new(bounded)?;
 
-    // 1. The main search, unless weaker links have given the proof already.
-    if !scheduler.ledger.is_proved() {
+    // 1. The main search, unless weaker links or a proof for all ballots have answered already.
+    searches.prove_invariants(scheduler, asked)?;
+    if scheduler.ledger.is_unproved() {
         searches.decide(scheduler, asked)?;
     }
 
@@ -122,6 +123,22 @@ impl Searches {
         let mut question = self.bounded.question.clone();
         question.subject.require = names;
         self.bounded.with(question).map(Some)
+    }
+
+    /// An invariant is not monotone, so its only other search may never end. For a protocol with
+    /// ballots, this tries the proof for all of them once a short search has not sufficed.
+    fn prove_invariants(&self, scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+        let is_wanted = asked.code.anonymous.is_some() && !asked.question.search.no_theorem;
+        if !is_wanted || !scheduler.ledger.is_unproved() {
+            return Ok(());
+        }
+
+        let provable = NetworkRunner::new(&self.bounded)?.provable_by_ballots();
+        if self.non_monotone.iter().any(|required| provable.contains(&required.name)) {
+            self.search_briefly(scheduler, "first search", USUAL)?;
+            ballots::prove_beyond_bounds(scheduler, asked)?;
+        }
+        Ok(())
     }
 
     /// Chooses the engines for the main search.

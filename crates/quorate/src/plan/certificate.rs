@@ -4,7 +4,7 @@ use quorate_kernel::any::is_no_panic;
 
 use super::scheduler::Scheduler;
 use crate::ballot_certificate;
-use crate::engine::Engine;
+use crate::engine::{Engine, TERMINATION};
 use crate::error::{Error, Result};
 use crate::evidence::Evidence;
 use crate::experiment::Experiment;
@@ -49,7 +49,11 @@ fn of_theorem(
     asked: &Experiment,
     theorem: &Evidence,
 ) -> Result<Option<Vec<u8>>> {
-    if !theorem.notes.iter().any(|note| matches!(note, Note::Stalls(_))) {
+    let mut notes = scheduler.ledger.evidence.iter().flat_map(|evidence| &evidence.notes);
+    let is_stall = |note: &Note| {
+        matches!(note, Note::Stalls(_) | Note::NoProofOfRequirement { name: TERMINATION, .. })
+    };
+    if !notes.any(is_stall) {
         return Ok(theorem.certificate.as_deref().map(Vec::from));
     }
 

@@ -292,6 +292,12 @@ fn prove_settings(
         if is_whole && !is_vacuous && is_as_proved(&judge(&setting, &ledger.evidence)?, &first) {
             scheduler.accept(evidence_of_variation(&setting, &ledger));
         } else {
+            // The brief search of a variation may have called it proved.
+            for evidence in &mut scheduler.ledger.evidence {
+                if evidence.experiment.question.subject == question.subject {
+                    evidence.notes.retain(|note| !matches!(note, Note::VariationProved(_)));
+                }
+            }
             unproved.get_or_insert(question);
         }
     }
@@ -322,14 +328,22 @@ fn sample_settings(
     Ok(())
 }
 
-/// Makes a few random runs, unless the question has bounds, to which they would not keep.
+/// Makes a few random runs. Those would not keep to bounds, so a question with bounds gets a small
+/// search.
 fn a_few_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
-    if asked.network.is_some() && asked.is_bounded() || asked.open_threshold().is_some() {
+    if asked.open_threshold().is_some() {
         return Ok(());
     }
     // No run judges the size of quorums.
     if asked.question.subject.require.iter().any(|name| Required::is_on_quorums(name)) {
         return Ok(());
+    }
+
+    if asked.network.is_some() && asked.is_bounded() {
+        return match asked.clocks() {
+            Some(_) => scheduler.run("search", asked, Engine::Clocks, Some(FEW_RUNS_WORK)),
+            None => with_work(scheduler, asked, FEW_RUNS_WORK),
+        };
     }
 
     let unlimited = asked.with_limits(&Limits::default())?;

@@ -119,6 +119,15 @@ impl Ledger {
         })
     }
 
+    /// Returns true if a theorem for all sizes is true, and no real run has exercised it.
+    pub(super) fn has_vacuous_theorem(&self) -> bool {
+        self.evidence.iter().any(|evidence| {
+            let mut findings = evidence.findings.iter();
+            evidence.theorem().is_some()
+                && findings.any(|(_, finding)| matches!(finding, Finding::Vacuous))
+        })
+    }
+
     /// Returns true if a theorem or a saturated search has given a proof, so that a breadth-first
     /// search is not the only hope for one.
     pub(super) fn has_other_proof(&self) -> bool {

@@ -75,7 +75,7 @@ use crate::evidence::Finding;
 use crate::experiment::{Experiment, Required, Unclaimed};
 use crate::judge::{Verdict, exceeds_limits, is_settled, judge, needs_proof};
 use crate::note::Note;
-use crate::question::{self, Max};
+use crate::question::{self, Max, SEARCHED_MAX};
 use crate::scope::{InfiniteRuns, Limit, Limits};
 use crate::status::Status;
 use crate::task::Task;
@@ -160,7 +160,9 @@ fn check_group(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
 /// Searches for the requirements of a question. Returns the experiment of its breadth-first search,
 /// if it has one.
 fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experiment>> {
-    if !scheduler.ledger.is_clean() {
+    // No search takes a large group, so none can show that its theorem says something after all.
+    let is_vacuous = asked.group.n > SEARCHED_MAX && scheduler.ledger.has_vacuous_theorem();
+    if !scheduler.ledger.is_clean() || is_vacuous {
         return Ok(None);
     }
     if asked.network.is_none() {

@@ -1,51 +1,132 @@
-//! The stages that test a proof of termination for any number of ballots.
+//! The stage that tests a proof of termination for any number of ballots.
 //!
 //! Such a proof has a condition, for example that in the end one process tries alone. With the real
 //! timers that may never happen, and then the theorem is true and of no use. So every such proof is
 //! followed by the same search for a stall, whichever prover has made it.
+//!
+//! That search does not depend on the bounds or the size of the question. Otherwise a narrower
+//! question would keep a proof that a wider one loses to a run within the narrower scope.
+
+use quorate_kernel::Faults;
 
 use super::guided;
 use super::scheduler::Scheduler;
-use crate::engine::Engine;
+use crate::engine::{Engine, TERMINATION};
 use crate::error::Result;
-use crate::evidence::Evidence;
+use crate::evidence::{Evidence, Finding, OpenReason};
 use crate::experiment::Experiment;
-use crate::scope::Limits;
+use crate::judge::is_in_scope;
+use crate::note::Note;
+use crate::question::SEARCHED_MAX;
+use crate::scope::{Limit, Limits};
 use crate::work::Work;
 
 /// The work of a run without faults. Only a run that stalls, or a large group, needs much of it.
 pub(super) const CALM_WORK: Work = Work::seconds(2.0);
+/// The work of the random runs if nobody has asked for termination.
+const SAMPLE_WORK: Work = Work::seconds(0.1);
 
-/// Makes the random runs and the guided searches that a check without the proof would make. The
-/// experiment requires only termination.
-pub(super) fn search(scheduler: &mut Scheduler, terminates: &Experiment) -> Result<()> {
-    if !is_worthwhile(terminates) {
-        return Ok(());
-    }
-
-    if let Some(stall) = after_restarts(scheduler, terminates)?.filter(Evidence::is_violated) {
-        scheduler.accept(stall);
-        return Ok(());
-    }
-    let unlimited = terminates.with_limits(&Limits::default())?;
-    guided::sample(scheduler, &unlimited)?;
-    guided::search(scheduler, &unlimited)
-}
-
-/// Returns the run in which each process restarts once, if the question has such runs.
-pub(super) fn after_restarts(
-    scheduler: &mut Scheduler,
-    terminates: &Experiment,
-) -> Result<Option<Evidence>> {
-    if !is_worthwhile(terminates) || !terminates.has_restarts() {
+/// Returns `None` if a proof of termination stands. Otherwise the evidence has a counterexample to
+/// the question, or a note that says why the proof does not count.
+pub(super) fn refute(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Evidence>> {
+    // The tests confirm what the catalogue promises.
+    let is_required =
+        asked.requirements()?.required.iter().any(|required| required.name == TERMINATION);
+    if is_required && !asked.is_untried() {
         return Ok(None);
     }
-    let unlimited = terminates.with_limits(&Limits::default())?;
-    scheduler.attempt("termination", &unlimited, Engine::Restarts, Some(CALM_WORK)).map(Some)
+
+    let Some(stall) = find(scheduler, asked, is_required)? else {
+        // The runs that were left out might have stalled.
+        let is_unfinished = asked.is_time_up() || scheduler.ledger.is_stopped();
+        return Ok(is_unfinished.then(|| Evidence::new(asked)));
+    };
+
+    if is_required && stall.counterexamples().any(|(_, found)| is_in_scope(asked, found)) {
+        return Ok(Some(stall));
+    }
+
+    let ballots = asked.descriptor.ballots;
+    let no_proof = |why| Note::NoProofOfRequirement { ballots, name: TERMINATION, why };
+    let note = match stall.counterexamples().next() {
+        None => no_proof("a run without faults has too many events to be judged".into()),
+        Some((_, found)) if !is_required => Note::Stalls(found.source.to_string()),
+        Some((_, found)) => {
+            let (n, source) = (found.run.experiment.group.n, &found.source);
+            no_proof(format!("with n = {n} and no bounds, it is violated {source}"))
+        }
+    };
+    Ok(Some(Evidence::of_note(asked, note)))
 }
 
-/// Random runs keep to no bounds. And a protocol declares its time for recovery for the usual
-/// group, so a run of a larger one may only seem to stall.
-fn is_worthwhile(terminates: &Experiment) -> bool {
-    terminates.is_untried() && !terminates.is_bounded() && !terminates.is_larger_than_usual()
+/// Returns the evidence of a run that stalls, or that cannot be judged.
+fn find(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    is_required: bool,
+) -> Result<Option<Evidence>> {
+    let terminates = without_bounds(asked)?;
+
+    // A protocol declares its time for recovery for the usual group, so a random run of a larger
+    // one may only seem to stall. Such a group gets only the fixed runs, which are given more time.
+    // They take long, so they come first only if the user waits for their counterexample.
+    let usual = terminates.with_usual_group().filter(|usual| usual.group.n < asked.group.n);
+    let large = (usual.is_some() && asked.group.n <= SEARCHED_MAX).then_some(&terminates);
+    let in_large = |scheduler: &mut Scheduler| -> Result<Option<Evidence>> {
+        let Some(large) = large else { return Ok(None) };
+        Ok(fixed_runs(scheduler, large)?.filter(Evidence::is_violated))
+    };
+    if is_required && let Some(stall) = in_large(scheduler)? {
+        return Ok(Some(stall));
+    }
+
+    let small = usual.as_ref().unwrap_or(&terminates);
+    if let Some(stall) = fixed_runs(scheduler, small)? {
+        return Ok(Some(stall));
+    }
+    if !is_required {
+        let sample = scheduler.attempt("termination", small, Engine::Sample, Some(SAMPLE_WORK))?;
+        return if sample.is_violated() { Ok(Some(sample)) } else { in_large(scheduler) };
+    }
+
+    let ledger = scheduler.ask("termination", small, |scheduler, small| {
+        guided::sample(scheduler, small)?;
+        guided::search(scheduler, small)
+    })?;
+    Ok(ledger.evidence.into_iter().find(Evidence::is_violated))
+}
+
+/// Returns the question about termination alone. Random runs keep to no bounds, so a bound that
+/// rules out a kind of fault becomes the model without that kind.
+fn without_bounds(asked: &Experiment) -> Result<Experiment> {
+    let mut question = asked.question.clone();
+    question.subject.require = vec![TERMINATION.into()];
+    let terminates = asked.with(question)?.with_limits(&Limits::default())?;
+
+    let mut milder = terminates.question.clone();
+    let limits = &asked.scope.limits;
+    if limits.count(Limit::Crashes) == Some(0) {
+        milder.model.faults = Some(Faults::None);
+        milder.model.crash_stop = true;
+    } else if limits.count(Limit::Restarts) == Some(0) {
+        milder.model.crash_stop = true;
+    } else {
+        return Ok(terminates);
+    }
+    Ok(terminates.try_with(milder).unwrap_or(terminates))
+}
+
+/// Makes the runs without faults, and the one in which each process restarts once. Returns the
+/// first that stalls or is cut off.
+fn fixed_runs(scheduler: &mut Scheduler, terminates: &Experiment) -> Result<Option<Evidence>> {
+    let restarts = terminates.has_restarts().then_some(Engine::Restarts);
+    for engine in [Engine::Calm].into_iter().chain(restarts) {
+        let run = scheduler.attempt("termination", terminates, engine, Some(CALM_WORK))?;
+        let is_cut_off =
+            matches!(run.finding(TERMINATION), Some(Finding::Open(OpenReason::Truncated)));
+        if run.is_violated() || is_cut_off {
+            return Ok(Some(run));
+        }
+    }
+    Ok(None)
 }

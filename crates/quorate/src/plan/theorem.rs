@@ -38,6 +38,8 @@ const USUAL_WORK: Work = Work::seconds(4.0);
 const FURTHER_WORK: Work = Work::seconds(0.3);
 /// The work of the search that takes the place of random runs in synchronous rounds.
 const ROUNDS_WORK: Work = Work::seconds(0.2);
+/// The work of a run without faults that judges only safety, and so need not come to an end.
+const SAFE_RUN_WORK: Work = Work::seconds(0.02);
 /// The work of the random runs.
 const SAMPLE_WORK: Work = Work::seconds(0.1);
 
@@ -199,30 +201,21 @@ pub(super) fn accept_with_runs(
     let is_violated = runs.iter().any(Evidence::is_violated);
     let mut stand_ins = Vec::new();
     if !is_violated && !exercise(&runs, &theorem) {
-        stand_ins = runs_of_usual_group(scheduler, &theorem)?;
-        if !exercise(&stand_ins, &theorem) {
-            stand_ins.extend(run_with_fast_messages(scheduler, asked)?);
-        }
-        if !exercise(&stand_ins, &theorem) {
-            withdraw(&mut theorem, |_| true);
+        match exercising_runs(scheduler, &theorem)? {
+            Some(found) => stand_ins = found,
+            None => withdraw(&mut theorem, |_| true),
         }
     }
-    // The theorem covers every vector of inputs, but the verdict is only about a given one.
-    if asked.inputs.is_some() {
-        let is_vacuous = |name: &str| {
-            runs.iter().any(|found| matches!(found.finding(name), Some(Finding::Vacuous)))
-        };
-        withdraw(&mut theorem, is_vacuous);
+
+    // The theorem covers every vector of inputs, but the verdict is only about a given one. Only a
+    // search can show that no run with these inputs exercises a requirement.
+    if asked.inputs.is_some() && runs[0].statistics.search.is_some() {
+        withdraw(&mut theorem, |name| matches!(runs[0].finding(name), Some(Finding::Vacuous)));
     }
 
     let is_conditional = theorem.is_of_all_ballots();
     if is_conditional && !is_violated && theorem.finding(TERMINATION).is_some_and(Finding::holds) {
         test_termination(scheduler, asked, &mut theorem)?;
-
-        // The runs that were left out might have stalled.
-        if asked.is_time_up() || scheduler.ledger.is_stopped() {
-            theorem.findings.retain(|(required, _)| required.name != TERMINATION);
-        }
     }
 
     let all_runs = || runs.iter().chain(&stand_ins);
@@ -251,8 +244,9 @@ fn further_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Vec<Evi
     }
 
     let unlimited = without_limits(asked)?;
-    let mut runs =
-        vec![scheduler.attempt("real runs", &unlimited, Engine::Calm, Some(stalls::CALM_WORK))?];
+    let has_liveness = NetworkRunner::new(&unlimited)?.judges_liveness();
+    let work = if has_liveness { stalls::CALM_WORK } else { SAFE_RUN_WORK };
+    let mut runs = vec![scheduler.attempt("real runs", &unlimited, Engine::Calm, Some(work))?];
     if !runs[0].is_violated() {
         let sample =
             scheduler.attempt("real runs", &unlimited, Engine::Sample, Some(SAMPLE_WORK))?;
@@ -310,73 +304,63 @@ fn exercise(runs: &[Evidence], theorem: &Evidence) -> bool {
     })
 }
 
-/// Returns real runs of the protocol's usual group, if the theorem covers it. They stand in for the
-/// runs of a large group, which are cut off before they exercise anything.
-fn runs_of_usual_group(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Vec<Evidence>> {
+/// Returns other runs that a theorem covers and that exercise it, if the first ones have not.
+fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Option<Vec<Evidence>>> {
     let asked = &theorem.experiment;
-    let Some(usual) = asked.with_usual_group() else { return Ok(Vec::new()) };
 
-    // A theorem for one large group covers no other, and has no better witness either.
-    let Group { n, f } = usual.group;
-    let is_covered = theorem.theorem().is_some_and(|summary| summary.sizes.contains(n, f));
-    if usual.group == asked.group || !is_covered && asked.group.n <= SEARCHED_MAX {
-        return Ok(Vec::new());
+    // The runs of a large group are cut off before they exercise anything. A theorem for one large
+    // group covers no other, and has no better witness either.
+    let is_covered = |usual: &Experiment| {
+        let Group { n, f } = usual.group;
+        theorem.theorem().is_some_and(|summary| summary.sizes.contains(n, f))
+            || asked.group.n > SEARCHED_MAX
+    };
+    let usual = asked.with_usual_group().filter(|usual| usual.group != asked.group);
+    let usual = usual.filter(is_covered);
+    if let Some(usual) = &usual {
+        let runs = further_runs(scheduler, usual)?;
+        if exercise(&runs, theorem) {
+            return Ok(Some(runs));
+        }
     }
-    further_runs(scheduler, &usual)
-}
-
-/// Returns a run whose messages outrun every timer. If the timeouts are too short, only such a rare
-/// run decides anything, and the theorem about safety is not vacuous all the same.
-fn run_with_fast_messages(
-    scheduler: &mut Scheduler,
-    asked: &Experiment,
-) -> Result<Option<Evidence>> {
-    let mut question = without_limits(asked)?.question;
-    let has_own_delays = !question.script.events.is_empty();
-    if asked.network.is_none() || asked.group.n > SEARCHED_MAX || has_own_delays {
+    let witness = usual.as_ref().unwrap_or(asked);
+    if witness.network.is_none() || witness.group.n > SEARCHED_MAX {
         return Ok(None);
     }
 
-    question.script.push(Event::Delay { min: 1, max: 10 });
-    let Some(fast) = asked.try_with(question) else { return Ok(None) };
-    scheduler.attempt("real runs", &fast, Engine::Calm, Some(SAMPLE_WORK)).map(Some)
+    // If the timeouts are too short, only a rare run decides anything, in which the messages outrun
+    // every timer. A run that decides counts for all requirements, as it does without `require`.
+    let mut question = without_limits(witness)?.question;
+    if question.script.events.is_empty() {
+        question.script.push(Event::Delay { min: 1, max: 10 });
+    }
+    let Some(fast) = witness.try_with(question) else { return Ok(None) };
+    let runs = vec![scheduler.attempt("real runs", &fast, Engine::Calm, Some(SAMPLE_WORK))?];
+    Ok(exercise(&runs, theorem).then_some(runs))
 }
 
-/// Tests a theorem that the protocol terminates if one process tries alone. With its real timers
-/// that may never happen, and then the theorem is true and of no use.
+/// Takes termination out of a theorem if a run stalls, or if a search proves it without a condition.
 fn test_termination(
     scheduler: &mut Scheduler,
     asked: &Experiment,
     theorem: &mut Evidence,
 ) -> Result<()> {
-    let mut question = asked.question.clone();
-    question.subject.require = vec![TERMINATION.into()];
-    let terminates = asked.with(question)?;
+    let mut better = Vec::from_iter(stalls::refute(scheduler, asked)?);
 
-    // The real runs so far have not judged a requirement that nobody has promised.
     let required = asked.requirements()?.required;
-    if required.iter().all(|required| required.name != TERMINATION) {
-        let mut runs = further_runs(scheduler, &terminates)?;
-        if !runs.iter().any(Evidence::is_violated) {
-            runs.extend(stalls::after_restarts(scheduler, &terminates)?);
+    let is_required = required.iter().any(|required| required.name == TERMINATION);
+    if better.is_empty() && is_required && asked.is_bounded() && asked.task != Task::AllBallots {
+        let mut question = asked.question.clone();
+        question.subject.require = vec![TERMINATION.into()];
+        let ledger = scheduler.ask("termination", &asked.with(question)?, briefly)?;
+        if ledger.violation().is_some() || ledger.is_proved() {
+            better = ledger.evidence;
         }
-        if let Some((_, found)) = runs.iter().find_map(|runs| runs.counterexamples().next()) {
-            theorem.findings.retain(|(required, _)| required.name != TERMINATION);
-            theorem.notes.push(Note::Stalls(found.source.to_string()));
-        }
-        return Ok(());
     }
 
-    // Within bounds, a search may decide termination without any condition.
-    let ledger = if asked.is_bounded() && asked.task != Task::AllBallots {
-        scheduler.ask("termination", &terminates, briefly)?
-    } else {
-        scheduler.ask("termination", &terminates, stalls::search)?
-    };
-
-    if ledger.violation().is_some() || ledger.is_proved() {
+    if !better.is_empty() || asked.is_time_up() || scheduler.ledger.is_stopped() {
         theorem.findings.retain(|(required, _)| required.name != TERMINATION);
-        scheduler.adopt(ledger.evidence);
     }
+    scheduler.adopt(better);
     Ok(())
 }

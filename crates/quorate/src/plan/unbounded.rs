@@ -214,7 +214,8 @@ impl<'a> Stages<'a> {
         let runner = NetworkRunner::new(self.asked)?;
         let evidence = &scheduler.ledger.evidence;
         let is_open = |name: &&str| !is_settled(self.asked, evidence, name);
-        let is_done = scheduler.ledger.has_theorem() && !runner.monotone().iter().any(is_open);
+        let is_done =
+            scheduler.ledger.has_theorem() && !runner.provable_by_ballots().iter().any(is_open);
         if is_done || !fits_a_search(self.asked, &runner) {
             return Ok(None);
         }

@@ -63,6 +63,9 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
 
     match &literal.syntax {
         Syntax::Quoted(_) => Ok(()),
+        Syntax::Bare if read_id(source).is_ok_and(|id| id >= words.n) => {
+            Err(format!("there is no process {source}, but only p0 to p{}", words.n - 1))
+        }
         Syntax::Bare if is_words || source == "-" => Ok(()),
         Syntax::Bare if number(source).is_some() || words.named_value(source).is_some() => Ok(()),
         Syntax::Tuple(items) | Syntax::List(items) | Syntax::Set(items) => {

@@ -115,11 +115,22 @@ impl FieldTest {
         }
     }
 
-    /// Returns true if a whole dynamic field is compared with a word or a text. Only an assignment
-    /// can make such a test true, and no change within a container.
-    pub(super) fn is_of_text(&self) -> bool {
-        let Test::EqualsDynamic(literal) = &self.test else { return false };
-        self.path.is_empty() && matches!(literal.syntax, Syntax::Bare | Syntax::Quoted(_))
+    /// Returns the text or the whole number with which a whole dynamic field is compared. Only an
+    /// assignment can make such a test true, and no change within a container.
+    pub(super) fn constant(&self, words: &Vocabulary) -> Option<String> {
+        let Test::EqualsDynamic(literal) = &self.test else { return None };
+        let source = literal.source;
+        match &literal.syntax {
+            _ if !self.path.is_empty() => None,
+            Syntax::Quoted(text) => Some(text.clone()),
+            Syntax::Bare if matches!(source, "None" | "-") => None,
+            Syntax::Bare => match dynamic::number(source) {
+                Some(Term::Int(number)) => Some(number.to_string()),
+                Some(_) => None,
+                None => words.named_value(source).is_none().then(|| source.into()),
+            },
+            _ => None,
+        }
     }
 
     /// Refuses a test that does not fit what a Python attribute holds at the start. An order or
@@ -129,6 +140,14 @@ impl FieldTest {
             (Err((name, Term::Node(node))), _) => {
                 Err(unknown("it has no part", name, node.fields.iter().map(|(name, _)| *name)))
             }
+            (
+                Ok(Some(Term::Set(_) | Term::List(_) | Term::Map(_))),
+                Test::EqualsDynamic(literal),
+            ) if self.constant(words).is_some() => Err(format!(
+                "it is a container, which never equals {}. Write all of it in brackets, or use \
+                     has for a value or a process",
+                literal.source
+            )),
             (Ok(Some(part)), Test::EqualsDynamic(literal))
                 if dynamic::equals(literal, part, words) == Match::Unclear =>
             {

@@ -152,17 +152,19 @@ impl Condition {
                 continue;
             }
 
+            let mut named = test.named_words(&self.words).into_iter();
+            if let Some(word) = named.find(|word| !known.contains(word)) {
+                let near = hint(&word, known.iter().map(String::as_str));
+                let hint = if near.is_empty() { ".".into() } else { near };
+                return Some(Note::UnknownWord { word, hint });
+            }
+
             let mut assigned = protocol.assigned_words.iter();
-            let assigned = assigned.find(|(field, _)| field == test.field && test.is_of_text());
-            for word in test.named_words(&self.words) {
-                if !known.contains(&word) {
-                    let near = hint(&word, known.iter().map(String::as_str));
-                    let hint = if near.is_empty() { ".".into() } else { near };
-                    return Some(Note::UnknownWord { word, hint });
-                }
-                if assigned.is_some_and(|(_, words)| !words.contains(&word)) {
-                    return Some(Note::UnassignedWord { word, field: test.field });
-                }
+            if let Some((_, constants)) = assigned.find(|(field, _)| field == test.field)
+                && let Some(word) = test.constant(&self.words)
+                && !constants.contains(&word)
+            {
+                return Some(Note::UnassignedWord { word, field: test.field });
             }
         }
         None

@@ -87,11 +87,15 @@ impl Asker<'_> {
         let verdict = judge(&one_size, &ledger.evidence)?;
         let is_whole = !verdict.extent.is_within_bounds && verdict.extent.only_if.is_empty();
 
+        // A small group may have no run that could violate a requirement, as one process cannot
+        // disagree. Once a proof has covered it, that size is not open.
+        let is_vacuous = verdict.outcome == Outcome::NotTested && ledger.has_other_proof();
+
         let found = violations(&one_size, &ledger.evidence).into_iter();
         let found = found.map(|violation| (*violation.required, violation.counterexample.clone()));
         Ok(OneSize {
             violations: found.collect(),
-            is_proved: verdict.outcome == Outcome::Proved && is_whole,
+            is_proved: (verdict.outcome == Outcome::Proved || is_vacuous) && is_whole,
         })
     }
 
