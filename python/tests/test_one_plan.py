@@ -400,14 +400,14 @@ def test_a_timeout_that_only_fast_messages_beat_violates_termination(write):
     assert done.returncode == 12 and "faults      none" in done.stdout, done.stdout
 
 
-def impatient_paxos(write, boots):
+def impatient_paxos(write, boots, timeout=12):
     """Returns a Paxos whose timeout is too short from that many boots on."""
     count = f"self.boots = min(self.boots + 1, {boots})\n        "
     return changed_paxos(
         write,
         ("    def start(self):\n        ", f"    def start(self):\n        {count}"),
         ("    def start(", "    boots = q.durable(0)\n\n    def start("),
-        ('"retry", 100', f'"retry", 100 if self.boots < {boots} else 12'),
+        ('"retry", 100', f'"retry", 100 if self.boots < {boots} else {timeout}'),
     )
 
 
@@ -439,12 +439,14 @@ def test_a_stall_after_a_restart_says_nothing_of_runs_without_crashes(write):
 @pytest.mark.full_size
 def test_a_stall_of_the_usual_group_withdraws_the_termination_of_a_larger_one(write):
     options = ["--timing", "partial", "--require", "termination", "-n", "4"]
-    assert ask(impatient_paxos(write, boots=3), *options).statuses["termination"] != "holds"
+    assert (
+        ask(impatient_paxos(write, boots=3, timeout=1), *options).statuses["termination"] != "holds"
+    )
 
 
 @pytest.mark.full_size
 def test_a_stall_that_only_a_guided_search_finds_violates_termination(write):
-    file = impatient_paxos(write, boots=3)
+    file = impatient_paxos(write, boots=3, timeout=1)
     done = quorate("check", file, "--timing", "partial", "--require", "termination", "-v")
     assert done.returncode == 12, done.stdout
     assert re.search(r"^  theorem .* proved$", done.stdout, re.M)
@@ -574,6 +576,7 @@ def test_termination_can_be_required_for_any_rounds():
     assert answer.proves_whole("termination", (3, 1)), answer
 
 
+@pytest.mark.full_size
 def test_a_large_group_gets_the_time_for_a_turn_of_each_process():
     answer = ask("paxos.py", "-n", 21, "--timing", "partial", "--require", "termination")
     assert answer.proves_whole("termination", (21, 10)), answer
