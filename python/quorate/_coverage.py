@@ -18,7 +18,9 @@ from __future__ import annotations
 
 import ast
 import bisect
+import difflib
 import dis
+import enum
 import inspect
 import os
 import sys
@@ -61,6 +63,9 @@ _Site = tuple[types.CodeType, ast.expr]
 
 #: Such errors of a step or a predicate, each with its line, or with `None` if the code expects it.
 Mistakes = dict[BaseException, Place | None]
+
+#: The types of a class attribute that is replaced, and never changed in place.
+_PLAIN_DEFAULTS = (type(None), bool, int, float, bytes, tuple, frozenset)
 
 
 class Point(NamedTuple):
@@ -271,12 +276,18 @@ class Coverage:
 
         If a typo keeps every handler from assigning one, an invariant about it is never tested.
         """
+        never_read = self._inspection.assigned - self._inspection.loaded
         for cls in self._inspection.classes:
             for name, default in vars(cls).items():
-                is_plain = type(default) in (bool, int, str, type(None))
-                is_variable = name.islower() and not name.startswith("__")
                 is_declaration = hasattr(Protocol, name) or hasattr(Rounds, name)
-                if is_plain and is_variable and not is_declaration:
+                if name.isupper() or name.startswith("__") or is_declaration:
+                    continue
+
+                # Any other number is more likely a constant, such as the size of a quorum.
+                is_plain = type(default) in _PLAIN_DEFAULTS
+                is_label = type(default) is str or isinstance(default, enum.Enum)
+                is_misspelt = bool(difflib.get_close_matches(name, never_read, cutoff=0.8))
+                if is_label or is_plain and (not default or is_misspelt):
                     yield name
 
     def change_of(self, attribute: str) -> int:

@@ -7,6 +7,7 @@ scope of every requirement:
 2. No way of asking proves what another one violates within the same scope.
 """
 
+import enum
 import functools
 import json
 import random
@@ -266,6 +267,8 @@ REPORTED = [
     ("heartbeat.py --rounds any --require termination --no-theorem", 12, ["faults      none"]),
     ("heartbeat.py", 0, ["^proved for all n", "Termination is not promised, and is violated"]),
     ("heartbeat.py --max-timeouts 1 --require termination", 12, ["the run repeats"]),
+    ("heartbeat.py --max-losses 1 --require termination", 12, ["faults      none"]),
+    ("short_timeout.py --require termination", 12, ["the run repeats"]),
     ("short_timeout.py", 0, ["^proved for all n", "Termination is not promised, and is violated"]),
     ("short_timeout.py --all-sizes --require termination", 12, ["faults      none"]),
     ("never_decides.py --all-sizes", 20, ["^not-tested: agreement"]),
@@ -459,6 +462,10 @@ def test_a_budget_that_ends_before_the_runs_without_faults_proves_no_termination
     done = quorate("check", "short_timeout.py", *options, cwd=CASES)
     assert done.returncode in (12, 20) and "terminates" not in done.stdout, done.stdout
 
+    # Without `--require`, the check either reports the stall or says that it was cut short.
+    done = quorate("check", "short_timeout.py", "--budget", budget, "--expect", "holds", cwd=CASES)
+    assert done.returncode == 20 or "is violated in a run" in done.stdout, done.stdout
+
 
 def test_a_certificate_does_not_claim_the_termination_that_a_run_has_violated(tmp_path):
     file = tmp_path / "certificate.json"
@@ -526,18 +533,57 @@ def test_rounds_that_never_decide_exercise_no_theorem(options):
     assert q.check(Undecided, **options).statuses["agreement"] == "not-exercised"
 
 
-def test_an_invariant_about_an_attribute_that_nothing_assigns_is_not_tested():
+@pytest.mark.parametrize("first", [False, 0.0, (), "free", 100, enum.Enum("State", "FREE").FREE])
+def test_an_invariant_about_an_attribute_that_nothing_assigns_is_not_tested(first):
     class Lock(q.Protocol, n=2):
-        holds = False
+        lockState = first
 
         def on_input(self):
-            self.hold = True
+            self.lockStat = "held"
 
         @staticmethod
         def invariant_mutex(processes):
-            return sum(process.holds for process in processes) <= 1
+            return sum(process.lockState == "held" for process in processes) <= 1
 
     assert q.check(Lock).statuses["mutex"] == "not-exercised"
+
+
+def test_an_invariant_about_crashes_may_read_a_constant():
+    class Node(q.Protocol, n=3, f=1):
+        quorum = 2
+
+        def on_input(self):
+            self.is_asked = True
+
+        @staticmethod
+        def invariant_enough_up(processes):
+            return len(processes) >= Node.quorum
+
+    assert q.check(Node).proved
+
+
+def test_the_inputs_of_a_large_group_leave_integrity_unexercised():
+    inputs = ",".join("01" * 32 + "0")
+    answer = ask("phase-king", "-n", 65, "--inputs", inputs, "--require", "integrity,agreement")
+    assert answer.statuses == {"integrity": "not-tested", "agreement": "holds"}
+
+
+def test_random_runs_of_a_large_group_have_equal_inputs_too():
+    options = ["-n", 30, "-f", 3, "--guided", 5, "--require", "validity-all"]
+    assert ask("flood-set", *options).statuses["validity-all"] == "no-violation"
+
+
+def test_a_large_group_with_a_theorem_has_its_reachable_states(write):
+    predicate = "    def reachable_vote(self):\n        return self.accepted is not None\n\n"
+    file = changed_paxos(write, ("    def on_message(", predicate + "    def on_message("))
+    assert quorate("check", file, "-n", 101).returncode == 0
+
+
+@pytest.mark.full_size
+@pytest.mark.parametrize("bound", ["--max-crashes 0", "--max-timeouts 2"])
+def test_bounds_keep_the_proof_by_turns(bound):
+    options = ["--inputs", "0,0,0", "--require", "termination", *bound.split()]
+    assert ask("../termination/right.py", *options).statuses["termination"] == "holds"
 
 
 def test_bounds_do_not_hide_the_last_of_many_settings():
@@ -552,6 +598,13 @@ def test_bounds_do_not_hide_the_last_of_many_settings():
             return self.level < 20
 
     assert "top=20" in str(verdict := q.check(Dial, max_crashes=1)) and verdict.violated
+
+
+@pytest.mark.full_size
+def test_a_bug_that_needs_a_restart_leaves_the_theorem_for_runs_without_one(write):
+    file = changed_paxos(write, ("accepted = q.durable(None)", "accepted = None"))
+    assert ask(file).is_violated
+    assert ask(file, "--max-restarts", 0).scope("agreement").sizes == "all n > 2f"
 
 
 def test_a_theorem_answers_a_question_about_any_rounds_without_crashes():
@@ -644,11 +697,41 @@ def test_a_word_counts_only_if_the_code_can_assign_it_to_the_field(statement, wo
 
 
 @pytest.mark.parametrize(
-    ("condition", "reason"), [("role = p7", "no process p7"), ("seen = vote", "a container")]
+    ("condition", "code", "reason"),
+    [
+        ("role = p7", 2, "no process p7"),
+        ("seen = vote", 20, "another type"),
+        ("seen = (vote,)", 20, "another type"),
+    ],
 )
-def test_a_condition_that_no_content_can_meet_is_refused(condition, reason, write):
+def test_a_condition_that_no_content_can_meet_is_not_proved(condition, code, reason, write):
     done = quorate("check", write(VOTER.format("pass")), "--require", f"never {condition}")
-    assert done.returncode == 2 and reason in done.stderr, done.stdout + done.stderr
+    assert done.returncode == code and reason in done.stdout + done.stderr, done.stdout
+
+
+@pytest.mark.parametrize(
+    ("condition", "outcome"),
+    [
+        ("vote = (1.1, yes)", "violated"),
+        ("vote = (2.1, yes)", "proved"),
+        ("vote = (1, yes)", "inconclusive"),
+        ("ballot = 1.0", "violated"),
+        ("ballot = none", "violated"),
+    ],
+)
+def test_a_condition_names_a_ballot_as_a_run_shows_it(condition, outcome):
+    class Voter(q.Protocol, n=2, f=0):
+        def start(self):
+            self.ballot, self.vote = q.Ballot(), None
+
+        def on_input(self):
+            self.ballot = self.ballot_above(self.ballot)
+            self.vote = (self.ballot, "yes")
+
+        def invariant(self):
+            return self.vote != "no"
+
+    assert q.check(Voter, max_timeouts=0, require=f"never {condition}").outcome == outcome
 
 
 def test_a_refusal_comes_before_any_search():

@@ -342,6 +342,8 @@ pub enum Note {
     UnknownWord { word: String, hint: String },
     #[display("The condition names {word}, but the code never assigns that to {field}.")]
     UnassignedWord { word: String, field: &'static str },
+    #[display("The condition compares {_0} with data of another type than it has in any run.")]
+    OtherForm(&'static str),
     #[display(
         "In one run {_0} was {_1}, and it is unclear whether your condition is meant to match that \
         value. To match it, write {_0} = {_1}."
@@ -712,6 +714,7 @@ impl Note {
                 | Self::FixedChoices
                 | Self::UnknownWord { .. }
                 | Self::UnassignedWord { .. }
+                | Self::OtherForm(_)
                 | Self::SilentTraitors(_)
                 | Self::NothingFails
                 | Self::WorstNotSearched

@@ -192,7 +192,7 @@ impl<'a> Attempt<'a> {
             requirements: covered.map(|required| required.name.into()).collect(),
             sizes,
             faults,
-            has_restarts: experiment.has_restarts(),
+            has_restarts: reach::has_restarts(experiment),
             has_losses: experiment.model().is_some_and(|model| model.links == Links::Lossy),
         };
         let effort = Effort::new(experiment, UNIT, work);

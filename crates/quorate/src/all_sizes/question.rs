@@ -81,7 +81,7 @@ impl AllSizesQuestion {
         if reach::may_lack_input(experiment) {
             refuse!("a proof for all sizes does not cover a missing input");
         }
-        let has_restarts = experiment.has_restarts();
+        let has_restarts = reach::has_restarts(experiment);
         let has_losses = experiment.model().is_some_and(|model| model.links == Links::Lossy);
 
         let of_protocol = experiment.requirements()?.required;

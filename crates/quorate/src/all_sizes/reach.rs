@@ -116,6 +116,13 @@ fn unknown_model(experiment: &Experiment, model: &Model) -> Option<&'static str>
     }
 }
 
+/// Returns true if a theorem must cover restarts. Its [`covered_scope`] keeps a bound that rules
+/// them out.
+pub(super) fn has_restarts(experiment: &Experiment) -> bool {
+    let is_ruled_out = |limit| experiment.scope.limits.count(limit) == Some(0);
+    experiment.has_restarts() && !is_ruled_out(Limit::Crashes) && !is_ruled_out(Limit::Restarts)
+}
+
 /// Returns true if the question lets a process go without the input that the protocol expects.
 pub(super) fn may_lack_input(experiment: &Experiment) -> bool {
     let kinds = experiment.input_kinds().into_iter();

@@ -179,6 +179,25 @@ impl RoundsRunner<'_> {
         Ok(violated.map(|index| (ScriptedRun { inputs, faulty, script: adversary.script }, index)))
     }
 
+    /// Makes such a run in which all processes that can have this input do.
+    pub(super) fn unanimous_violation(
+        &self,
+        seed: u64,
+        input: Value,
+        seen: &mut Seen,
+    ) -> Result<Option<Violation>, String> {
+        let (mut adversary, mut inputs, faulty) = self.sample_setup(seed);
+        for (drawn, options) in inputs.iter_mut().zip(self.all_inputs()) {
+            if options.contains(&Some(input)) {
+                *drawn = Some(input);
+            }
+        }
+
+        let inputs = erase_inputs(&inputs);
+        let violated = self.violated(&inputs, &faulty, &mut adversary, seen)?;
+        Ok(violated.map(|index| (ScriptedRun { inputs, faulty, script: adversary.script }, index)))
+    }
+
     /// Makes the run with splitting traitors that `seed` selects.
     pub(super) fn split_violation(
         &self,

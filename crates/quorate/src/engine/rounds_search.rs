@@ -368,11 +368,21 @@ impl RoundsRunner<'_> {
             progress.runs.store(run, Relaxed);
             evidence.statistics.runs = run;
 
-            let found = if self.has_traitors() && run % 4 > 0 {
+            let mut found = if self.has_traitors() && run % 4 > 0 {
                 self.split_violation(random.bits(), seen)
             } else {
                 self.random_violation(random.bits(), seen)
             };
+
+            // Validity is about equal inputs, which a large group never draws by chance.
+            if run == runs && seen.unexercised != 0 && experiment.inputs.is_none() {
+                for input in experiment.domain.values().take(2) {
+                    if matches!(found, Ok(None)) {
+                        found = self.unanimous_violation(random.bits(), input, seen);
+                    }
+                }
+            }
+
             if let Some((found, requirement)) = found.map_err(Error::Defect)? {
                 let run = self.replay(&self.minimised(found, requirement))?;
                 evidence.findings.push(self.violation(run, requirement, Source::Random));

@@ -46,8 +46,11 @@ const RUNS_WORK: Work = Work::seconds(3.0);
 
 /// The number of seeds with which a run must stall.
 const SEEDS: u64 = 3;
-/// A cycle is looked for among so many timeouts after the network has settled.
+/// A cycle is looked for among so many timeouts after the network has settled, and so many events.
 const CYCLE_TIMEOUTS_MAX: usize = 100;
+const CYCLE_EVENTS_MAX: u64 = 5_000;
+/// The most beginnings that are tried for each end of a cycle. Leaders may rotate among 7 processes.
+const CYCLE_STARTS_MAX: usize = 8;
 
 const TOO_MANY_STATES: &str = "a process has too many states. If a variable such as a delay grows \
     without end, bound it. Otherwise raise --budget";
@@ -246,7 +249,10 @@ impl NetworkRunner<'_> {
     /// Returns the shortest beginning of a run that has a cycle from just before one timeout to
     /// just before another, if it finds one.
     pub(super) fn cycle_in(&self, plan: &RunPlan) -> Option<Counterexample> {
-        let events = self.record(plan).trace?.events;
+        let first = self.simulator().run_until(plan, CYCLE_EVENTS_MAX, self.experiment.deadline());
+        let end_time = first.outcome.end.end_time.min(plan.end_time);
+        let events =
+            self.record(&RunPlan { end_time, events_min: 0, ..plan.clone() }).trace?.events;
         let timeouts = events.iter().filter(|event| matches!(event.kind, EventKind::Timer { .. }));
         let mut times = Vec::from_iter(timeouts.filter_map(|event| event.at?.checked_sub(1)));
         times.retain(|time| *time > plan.gst);
@@ -257,16 +263,22 @@ impl NetworkRunner<'_> {
         for &end_time in times.iter().take(CYCLE_TIMEOUTS_MAX) {
             let beginning = RunPlan { end_time, events_min: 0, ..plan.clone() };
             let mut waits = Vec::new();
+            let mut oldest = end_time;
             for pending in self.instance.as_dyn().pending(&beginning) {
+                if pending.due >= NEVER {
+                    continue;
+                }
+                oldest = oldest.min(pending.since);
                 match pending.event {
-                    _ if pending.due >= NEVER => {}
                     EnabledEvent::Timer(who, ..) => waits.push((who, pending.due - end_time)),
                     EnabledEvent::Message(id, _) => waits.push((id.to, pending.due - end_time)),
                 }
             }
             waits.sort_unstable();
 
-            for (start, _) in moments.iter().rev().filter(|(_, earlier)| *earlier == waits) {
+            // A cycle that is shorter than a message's delay would starve that message.
+            let is_start = |(start, earlier): &&(u64, Vec<_>)| *start < oldest && *earlier == waits;
+            for (start, _) in moments.iter().rev().filter(is_start).take(CYCLE_STARTS_MAX) {
                 let cycle = RunPlan { cycle_start: Some(*start), ..beginning.clone() };
                 if self.stalls(&cycle) {
                     return self.counterexample_of(&cycle);

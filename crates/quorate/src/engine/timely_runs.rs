@@ -12,6 +12,10 @@ use crate::evidence::{Counterexample, Evidence, Finding, OpenReason, Source, Sto
 use crate::experiment::Required;
 use crate::work::Work;
 
+/// The most events of an interpreter's run. With ever new ballots each of them calls a handler,
+/// which the usual price of an event does not expect.
+const INTERPRETED_EVENTS_MAX: u64 = 60_000;
+
 impl NetworkRunner<'_> {
     /// Makes runs in which nothing fails.
     pub(super) fn calm_runs(&self, work: Work) -> Result<Evidence> {
@@ -51,13 +55,20 @@ impl NetworkRunner<'_> {
         let mut plan = self.plan()?;
         plan.link_model.slow = Probability::NEVER;
         plan.gst = 0;
+
+        // Without slow messages, an asynchronous network needs no more time than any other.
+        plan.link_model.slow_factor = 1;
+        plan.end_time = self.liveness_due(&plan);
         Ok(plan)
     }
 
     /// Makes one run, unless it needs more `work`. If each process has an output in the end, the
     /// run counts as a test of every requirement.
     fn timely_run(&self, plan: &RunPlan, work: Work, source: Source) -> Evidence {
-        let events_max = work.count_of(self.event_work());
+        let mut events_max = work.count_of(self.event_work());
+        if self.experiment.capabilities.handler_cost > 1 {
+            events_max = events_max.min(INTERPRETED_EVENTS_MAX);
+        }
         let run = |plan| self.simulator().run_until(plan, events_max, self.experiment.deadline());
         let mut checked = run(plan);
         let mut evidence = Evidence::new(self.experiment);

@@ -263,12 +263,13 @@ fn judged_requirements(
 
 /// Makes a condition such as `never x = 1` inconclusive if some run has shown that it can be read
 /// in two ways, because it may hold only in the reading that the user did not mean. The same goes
-/// for one with a word that the protocol does not have.
+/// for one with an operand that its field cannot have.
 fn withdraw_ambiguous(asked: &Experiment, judgments: &mut [Judgment]) {
     for judgment in judgments {
         let is_ambiguous = asked.conditions.iter().any(|condition| {
             condition.name == judgment.required.name
-                && (condition.ambiguous.get().is_some() || condition.unknown_word(asked).is_some())
+                && (condition.ambiguous.get().is_some()
+                    || condition.impossible_operand(asked).is_some())
         });
         if is_ambiguous && judgment.outcome != Outcome::Violated {
             judgment.set_status(asked, Status::Open);

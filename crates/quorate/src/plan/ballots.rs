@@ -102,7 +102,7 @@ pub(super) fn prove_beyond_bounds(scheduler: &mut Scheduler, asked: &Experiment)
         let unlimited = asked.with_limits(&Limits::default())?;
         let probe = scheduler.attempt("probe", &unlimited, Engine::Probe, Some(PROBE))?;
         scheduler.accept(Evidence { findings: Vec::new(), ..probe });
-        prove_safety(scheduler, asked).map(drop)
+        prove(scheduler, asked).map(drop)
     })?;
 
     // A proof for some of the inputs is no answer here.

@@ -37,7 +37,7 @@ use super::breadth_first::{self, BRIEF, DEEPER_TIMEOUTS, SHORT_LIVENESS, USUAL, 
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
 use super::{ballots, bounds, finite, follow_up, saturated};
-use crate::engine::{Engine, NetworkRunner, Search};
+use crate::engine::{Engine, NetworkRunner, Search, TERMINATION};
 use crate::error::Result;
 use crate::evidence::{Evidence, Source};
 use crate::experiment::{Experiment, Required};
@@ -73,7 +73,7 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Opt
     let searches = Searches::new(bounded)?;
 
     // 1. The main search, unless weaker links or a proof for all ballots have answered already.
-    searches.prove_invariants(scheduler, asked)?;
+    searches.prove_non_monotone(scheduler, asked)?;
     if scheduler.ledger.is_unproved() {
         searches.decide(scheduler, asked)?;
     }
@@ -125,17 +125,26 @@ impl Searches {
         self.bounded.with(question).map(Some)
     }
 
-    /// An invariant is not monotone, so its only other search may never end. For a protocol with
-    /// ballots, this tries the proof for all of them once a short search has not sufficed.
-    fn prove_invariants(&self, scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    /// An invariant and termination are not monotone, so their only other search may never end. For
+    /// a protocol with ballots, this tries the proof for all once a short search has not sufficed.
+    fn prove_non_monotone(&self, scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         let is_wanted = asked.code.anonymous.is_some() && !asked.question.search.no_theorem;
         if !is_wanted || !scheduler.ledger.is_unproved() {
             return Ok(());
         }
 
-        let provable = NetworkRunner::new(&self.bounded)?.provable_by_ballots();
+        let mut provable = NetworkRunner::new(&self.bounded)?.provable_by_ballots();
+        if !asked.question.subject.require.is_empty() {
+            provable.push(TERMINATION);
+        }
         if self.non_monotone.iter().any(|required| provable.contains(&required.name)) {
-            self.search_briefly(scheduler, "first search", USUAL)?;
+            let search = Search { liveness: Some(SHORT_LIVENESS), ..Search::OPTIONAL };
+            scheduler.run(
+                "first search",
+                &self.breadth_first,
+                Engine::Search(search),
+                Some(USUAL),
+            )?;
             ballots::prove_beyond_bounds(scheduler, asked)?;
         }
         Ok(())

@@ -225,3 +225,19 @@ pub(super) fn with_one_parameter_changed(asked: &Experiment) -> impl Iterator<It
     let bounds = ProofBounds { proposers: Some(2), ..ProofBounds::USUAL };
     questions.into_iter().filter_map(move |question| within(&asked.with(question).ok()?, bounds))
 }
+
+/// Returns the question without its bounds, to which random runs would not keep. A bound that rules
+/// out a kind of fault becomes the model without that kind.
+pub(super) fn for_random_runs(asked: &Experiment) -> Result<Experiment> {
+    let unlimited = asked.with_limits(&Limits::default())?;
+    let is_ruled_out = |limit| asked.scope.limits.count(limit) == Some(0);
+
+    let mut milder = unlimited.question.clone();
+    if is_ruled_out(Limit::Crashes) && asked.faults == Faults::Crash {
+        milder.model.faults = Some(Faults::None);
+    } else if !(is_ruled_out(Limit::Restarts) && asked.has_restarts()) {
+        return Ok(unlimited);
+    }
+    milder.model.crash_stop = true;
+    Ok(unlimited.try_with(milder).unwrap_or(unlimited))
+}

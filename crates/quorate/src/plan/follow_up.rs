@@ -45,7 +45,7 @@ use crate::evidence::{AssumptionTest, Evidence, Finding};
 use crate::experiment::{ALL_SERVED, Experiment, Required};
 use crate::judge::{Verdict, judge, violations};
 use crate::note::Note;
-use crate::question::{Files, Question};
+use crate::question::{Files, Question, SEARCHED_MAX};
 use crate::scope::Limits;
 use crate::task::Task;
 use crate::work::Work;
@@ -471,11 +471,29 @@ pub(super) fn reachability(
         return Ok(());
     }
 
+    // The run must exist in the group of the proof, and not only in a variation. But a theorem takes
+    // groups that no search does, so the usual group stands in, as for its other real runs.
+    let mut groups = vec![asked.group];
+    if scheduler.ledger.has_theorem()
+        && let Some(usual) = asked.with_usual_group().filter(|usual| usual.group.n < asked.group.n)
+    {
+        groups.retain(|group| group.n <= SEARCHED_MAX);
+        groups.insert(0, usual.group);
+    }
+
     for name in asked.reachability() {
-        // The run must exist in the group of the proof, and not only in a variation.
-        let question = asked.question.clone().group(asked.group).require(name);
-        let Some(never) = asked.try_with(question) else { continue };
-        let ledger = scheduler.ask("reachability", &never, answer)?;
+        let mut last = None;
+        for group in &groups {
+            let question = asked.question.clone().group(*group).require(name);
+            let Some(never) = asked.try_with(question) else { continue };
+            let ledger = scheduler.ask("reachability", &never, answer)?;
+            let is_reached = ledger.violation().is_some();
+            last = Some((never, ledger));
+            if is_reached {
+                break;
+            }
+        }
+        let Some((never, ledger)) = last else { continue };
 
         let mut evidence = Evidence::new(&never);
         let found = violations(&never, &ledger.evidence);

@@ -47,7 +47,7 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     let is_searched = |evidence: &Evidence| matches!(evidence.explored, Explored::Rounds);
     if scheduler.ledger.evidence.iter().any(is_searched) || scheduler.ledger.is_proved() {
         // The stage of the theorem has left nothing to do.
-    } else if scheduler.ledger.has_theorem() {
+    } else if scheduler.ledger.has_theorem() || scheduler.ledger.has_vacuous_theorem() {
         guided::sample(scheduler, asked)?;
         if n <= SEARCHED_MAX && scheduler.ledger.is_clean() {
             scheduler.run("search", asked, Engine::Rounds, Some(REMAINDER_WORK))?;

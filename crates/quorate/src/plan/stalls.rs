@@ -7,18 +7,16 @@
 //! That search does not depend on the bounds or the size of the question. Otherwise a narrower
 //! question would keep a proof that a wider one loses to a run within the narrower scope.
 
-use quorate_kernel::Faults;
-
+use super::bounds::for_random_runs;
 use super::guided;
 use super::scheduler::Scheduler;
 use crate::engine::{Engine, TERMINATION};
 use crate::error::Result;
-use crate::evidence::{Evidence, Finding, OpenReason};
+use crate::evidence::{Evidence, Finding, OpenReason, Stop};
 use crate::experiment::Experiment;
 use crate::judge::is_in_scope;
 use crate::note::Note;
 use crate::question::SEARCHED_MAX;
-use crate::scope::{Limit, Limits};
 use crate::work::Work;
 
 /// The work of a run without faults. Only a run that stalls, or a large group, needs much of it.
@@ -38,8 +36,9 @@ pub(super) fn refute(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Op
 
     let Some(stall) = find(scheduler, asked, is_required)? else {
         // The runs that were left out might have stalled.
-        let is_unfinished = asked.is_time_up() || scheduler.ledger.is_stopped();
-        return Ok(is_unfinished.then(|| Evidence::new(asked)));
+        let stopped = asked.is_time_up().then_some(Stop::TIME);
+        let is_unfinished = stopped.is_some() || scheduler.ledger.is_stopped();
+        return Ok(is_unfinished.then(|| Evidence { stopped, ..Evidence::new(asked) }));
     };
 
     if is_required && stall.counterexamples().any(|(_, found)| is_in_scope(asked, found)) {
@@ -65,7 +64,9 @@ fn find(
     asked: &Experiment,
     is_required: bool,
 ) -> Result<Option<Evidence>> {
-    let terminates = without_bounds(asked)?;
+    let mut question = asked.question.clone();
+    question.subject.require = vec![TERMINATION.into()];
+    let terminates = for_random_runs(&asked.with(question)?)?;
 
     // A protocol declares its time for recovery for the usual group, so a random run of a larger
     // one may only seem to stall. Such a group gets only the fixed runs, which are given more time.
@@ -94,26 +95,6 @@ fn find(
         guided::search(scheduler, small)
     })?;
     Ok(ledger.evidence.into_iter().find(Evidence::is_violated))
-}
-
-/// Returns the question about termination alone. Random runs keep to no bounds, so a bound that
-/// rules out a kind of fault becomes the model without that kind.
-fn without_bounds(asked: &Experiment) -> Result<Experiment> {
-    let mut question = asked.question.clone();
-    question.subject.require = vec![TERMINATION.into()];
-    let terminates = asked.with(question)?.with_limits(&Limits::default())?;
-
-    let mut milder = terminates.question.clone();
-    let limits = &asked.scope.limits;
-    if limits.count(Limit::Crashes) == Some(0) {
-        milder.model.faults = Some(Faults::None);
-        milder.model.crash_stop = true;
-    } else if limits.count(Limit::Restarts) == Some(0) {
-        milder.model.crash_stop = true;
-    } else {
-        return Ok(terminates);
-    }
-    Ok(terminates.try_with(milder).unwrap_or(terminates))
 }
 
 /// Makes the runs without faults, and the one in which each process restarts once. Returns the

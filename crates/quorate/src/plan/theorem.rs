@@ -11,6 +11,7 @@ use quorate_catalogue::coverage::Covered;
 use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
 
+use super::bounds::for_random_runs;
 use super::breadth_first::briefly;
 use super::guided::PROBE;
 use super::scheduler::Scheduler;
@@ -22,10 +23,10 @@ use crate::engine::{
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Finding, Source, Stop};
 use crate::experiment::{Experiment, Required};
-use crate::judge::exceeds_limits;
+use crate::judge::is_in_scope;
 use crate::note::Note;
 use crate::question::SEARCHED_MAX;
-use crate::scope::Limits;
+use crate::scope::Limit;
 use crate::script::Event;
 use crate::task::Task;
 use crate::work::Work;
@@ -164,7 +165,7 @@ pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
         RoundsRunner::new(asked)?.check_searchable()?;
         return scheduler.attempt("search", asked, Engine::Rounds, Some(ROUNDS_WORK));
     }
-    let probe = scheduler.attempt("probe", &without_limits(asked)?, Engine::Probe, Some(PROBE))?;
+    let probe = scheduler.attempt("probe", &for_random_runs(asked)?, Engine::Probe, Some(PROBE))?;
     Ok(without_slow_runs(asked, probe))
 }
 
@@ -178,10 +179,6 @@ fn without_slow_runs(asked: &Experiment, mut runs: Evidence) -> Evidence {
         });
     }
     runs
-}
-
-fn without_limits(asked: &Experiment) -> Result<Experiment> {
-    asked.with_limits(&Limits::default())
 }
 
 /// Gives a theorem to the ledger, as far as real runs leave it standing. `asked` is a question
@@ -207,10 +204,13 @@ pub(super) fn accept_with_runs(
         }
     }
 
-    // The theorem covers every vector of inputs, but the verdict is only about a given one. Only a
-    // search can show that no run with these inputs exercises a requirement.
-    if asked.inputs.is_some() && runs[0].statistics.search.is_some() {
-        withdraw(&mut theorem, |name| matches!(runs[0].finding(name), Some(Finding::Vacuous)));
+    // The theorem covers every vector of inputs, but the verdict is only about a given one. In
+    // rounds a search says what those inputs leave unexercised, so the theorem must say the same.
+    if asked.inputs.is_some() && asked.network.is_none() {
+        let is_vacuous = |name: &str| {
+            runs.iter().any(|found| matches!(found.finding(name), Some(Finding::Vacuous)))
+        };
+        withdraw(&mut theorem, is_vacuous);
     }
 
     let is_conditional = theorem.is_of_all_ballots();
@@ -231,7 +231,8 @@ pub(super) fn accept_with_runs(
 
 /// Makes random runs, and on a network the run without faults.
 fn further_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Vec<Evidence>> {
-    if asked.group.n > SEARCHED_MAX {
+    // The usual group stands in for a large one, but cannot take its inputs.
+    if asked.group.n > SEARCHED_MAX && asked.inputs.is_none() {
         return Ok(Vec::new());
     }
     if asked.network.is_none() {
@@ -243,10 +244,16 @@ fn further_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Vec<Evi
         )?]);
     }
 
-    let unlimited = without_limits(asked)?;
+    let unlimited = for_random_runs(asked)?;
     let has_liveness = NetworkRunner::new(&unlimited)?.judges_liveness();
     let work = if has_liveness { stalls::CALM_WORK } else { SAFE_RUN_WORK };
-    let mut runs = vec![scheduler.attempt("real runs", &unlimited, Engine::Calm, Some(work))?];
+
+    // A bound on losses is also a model of links, to which a run without faults keeps.
+    let calm = match asked.scope.limits.named(Limit::Losses) {
+        Some(losses) => unlimited.with_limit(Limit::Losses, losses)?,
+        None => unlimited.clone(),
+    };
+    let mut runs = vec![scheduler.attempt("real runs", &calm, Engine::Calm, Some(work))?];
     if !runs[0].is_violated() {
         let sample =
             scheduler.attempt("real runs", &unlimited, Engine::Sample, Some(SAMPLE_WORK))?;
@@ -279,9 +286,9 @@ fn accept_runs(
 
     // The later stages make the other runs again, and shorten them. A bound on timeouts is for the
     // time before the network settles, so it does not rule out a stall after that.
-    let is_in_scope =
-        !asked.is_bounded() || required.class.is_liveness() && !exceeds_limits(asked, found);
-    if matches!(found.source, Source::Calm) && is_in_scope {
+    let is_answer =
+        !asked.is_bounded() || required.class.is_liveness() && is_in_scope(asked, found);
+    if matches!(found.source, Source::Calm) && is_answer {
         scheduler.accept(runs);
     }
 }
@@ -330,7 +337,7 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
 
     // If the timeouts are too short, only a rare run decides anything, in which the messages outrun
     // every timer. A run that decides counts for all requirements, as it does without `require`.
-    let mut question = without_limits(witness)?.question;
+    let mut question = for_random_runs(witness)?.question;
     if question.script.events.is_empty() {
         question.script.push(Event::Delay { min: 1, max: 10 });
     }

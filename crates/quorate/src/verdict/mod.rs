@@ -393,7 +393,7 @@ impl Report {
         let violated = self.violated();
         for condition in &self.asked.conditions {
             if !violated.contains(&condition.name) {
-                self.notes.extend(condition.unknown_word(&self.asked));
+                self.notes.extend(condition.impossible_operand(&self.asked));
             }
             let unmatched = condition.unmatched();
             self.notes.extend(unmatched.map(|(field, values)| Note::NeverMatched(field, values)));

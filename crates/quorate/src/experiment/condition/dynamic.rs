@@ -202,6 +202,9 @@ pub(super) fn enum_of(members: &[&'static str]) -> (&'static str, Vec<&'static s
 /// an `Enum`, a class, a text or a number.
 fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
     let value = words.named_value(word);
+    if let Some((round, proposer)) = ballot_parts(content) {
+        return ballot_equals(word, round, proposer);
+    }
     match content {
         Term::Value(content) if value.is_some() => (value == Some(*content)).into(),
         _ if matches!(word, "None" | "-") => (*content == Term::None).into(),
@@ -235,6 +238,50 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
             (operand.and_then(|operand| compare(content, &operand)) == Some(Ordering::Equal)).into()
         }
     }
+}
+
+/// Returns the round and the proposer of a ballot of the package.
+fn ballot_parts(content: &Term) -> Option<(i128, u16)> {
+    let Term::Node(Node { name: "Ballot", fields, .. }) = content else { return None };
+    match fields[..] {
+        [("round", Term::Int(round)), ("proposer", Term::Process(who))] => Some((round, who.0)),
+        _ => None,
+    }
+}
+
+/// Returns whether `word` names a ballot as a run shows it: `2.1`, or `none` for the lowest.
+fn ballot_equals(word: &str, round: i128, proposer: u16) -> Match {
+    let parts = word.split_once('.').map(|(round, proposer)| (round.parse(), proposer.parse()));
+    match (word, parts) {
+        (_, Some((Ok(named_round), Ok(named_proposer)))) => {
+            ((round, proposer) == (named_round, named_proposer)).into()
+        }
+        ("Ballot", _) => Match::Yes,
+        ("none", _) => (round == 0).into(),
+        ("None" | "-", _) => Match::from(round == 0).min(Match::Unclear),
+        // A bare number may mean the round.
+        _ if number(word).is_some() => Match::Unclear,
+        _ => Match::No,
+    }
+}
+
+/// Returns whether some content of the same type as `content` could equal `literal`, as no set
+/// equals a word. Returns `None` if that says nothing, because either may stand for "nothing yet".
+pub(super) fn has_form_of(literal: &Literal, content: &Term) -> Option<bool> {
+    let is_container =
+        matches!(content, Term::Tuple(_) | Term::List(_) | Term::Set(_) | Term::Map(_));
+    Some(match (&literal.syntax, content) {
+        (_, Term::None) => return None,
+        (Syntax::Bare, _) if matches!(literal.source, "None" | "-") => return None,
+        (Syntax::Bare, Term::Node(_)) if number(literal.source).is_some() => {
+            ballot_parts(content).is_some()
+        }
+        (Syntax::Call(..), _) | (_, Term::Node(_)) => true,
+        (Syntax::Bare | Syntax::Quoted(_), _) => !is_container,
+        (Syntax::Tuple(_), _) => matches!(content, Term::Tuple(_)),
+        (Syntax::List(_), _) => matches!(content, Term::List(_)),
+        (Syntax::Set(_) | Syntax::Map(_), _) => matches!(content, Term::Set(_) | Term::Map(_)),
+    })
 }
 
 /// Returns whether `word`, such as `LEADER` or `Role.LEADER`, names the member `held` of an `Enum`.

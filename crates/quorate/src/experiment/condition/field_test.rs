@@ -133,6 +133,13 @@ impl FieldTest {
         }
     }
 
+    /// Returns whether the content of a dynamic field has the form of the operand, if that can be
+    /// told.
+    pub(super) fn has_form_of(&self, content: &Term) -> Option<bool> {
+        let Test::EqualsDynamic(literal) = &self.test else { return None };
+        dynamic::has_form_of(literal, self.part(content).ok()??)
+    }
+
     /// Refuses a test that does not fit what a Python attribute holds at the start. An order or
     /// `has` may fit a later content, so they are left to the search.
     fn check_initial(&self, content: &Term, words: &Vocabulary) -> Result<(), String> {
@@ -140,14 +147,6 @@ impl FieldTest {
             (Err((name, Term::Node(node))), _) => {
                 Err(unknown("it has no part", name, node.fields.iter().map(|(name, _)| *name)))
             }
-            (
-                Ok(Some(Term::Set(_) | Term::List(_) | Term::Map(_))),
-                Test::EqualsDynamic(literal),
-            ) if self.constant(words).is_some() => Err(format!(
-                "it is a container, which never equals {}. Write all of it in brackets, or use \
-                     has for a value or a process",
-                literal.source
-            )),
             (Ok(Some(part)), Test::EqualsDynamic(literal))
                 if dynamic::equals(literal, part, words) == Match::Unclear =>
             {

@@ -21,6 +21,8 @@ mod literal;
 mod typed;
 
 use std::collections::BTreeSet;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use quorate_catalogue::CatalogueEntry;
@@ -91,6 +93,9 @@ enum Atom {
         test: FieldTest,
         /// Some contents that the field has had, or `None` once it has passed the test.
         contents_seen: Mutex<Option<BTreeSet<String>>>,
+        /// Whether the field has had the form of the operand, and whether it has had another.
+        has_fitted: AtomicBool,
+        has_misfitted: AtomicBool,
     },
 }
 
@@ -136,18 +141,19 @@ impl Condition {
     /// The operand of that test may be misspelt.
     pub(crate) fn unmatched(&self) -> impl Iterator<Item = (&'static str, BTreeSet<String>)> {
         self.atoms.iter().filter_map(|atom| {
-            let Atom::Field { test, contents_seen } = atom else { return None };
+            let Atom::Field { test, contents_seen, .. } = atom else { return None };
             let contents = contents_seen.lock().unwrap_or_else(PoisonError::into_inner).clone()?;
             (!contents.is_empty()).then_some((test.field, contents))
         })
     }
 
-    /// Returns the note on a word that a test names, although its field has never had it and the
-    /// protocol's code cannot put it there.
-    pub(crate) fn unknown_word(&self, protocol: &CatalogueEntry) -> Option<Note> {
+    /// Returns the note on an operand that its field has never had, and evidently cannot have.
+    pub(crate) fn impossible_operand(&self, protocol: &CatalogueEntry) -> Option<Note> {
         let known = protocol.words.as_ref()?;
         for atom in &self.atoms {
-            let Atom::Field { test, contents_seen } = atom else { continue };
+            let Atom::Field { test, contents_seen, has_fitted, has_misfitted } = atom else {
+                continue;
+            };
             if contents_seen.lock().unwrap_or_else(PoisonError::into_inner).is_none() {
                 continue;
             }
@@ -157,6 +163,10 @@ impl Condition {
                 let near = hint(&word, known.iter().map(String::as_str));
                 let hint = if near.is_empty() { ".".into() } else { near };
                 return Some(Note::UnknownWord { word, hint });
+            }
+
+            if has_misfitted.load(Relaxed) && !has_fitted.load(Relaxed) {
+                return Some(Note::OtherForm(test.field));
             }
 
             let mut assigned = protocol.assigned_words.iter();
@@ -173,12 +183,17 @@ impl Condition {
     /// Returns true if an atom is clearly true after a step in which `rules` have fired. Also
     /// records what the step shows about a test: an ambiguity, or a content that does not match.
     fn is_true(&self, atom: &Atom, rules: u64, field: FieldLookup<'_>) -> bool {
-        let (test, contents_seen) = match atom {
+        let (test, contents_seen, has_fitted, has_misfitted) = match atom {
             Atom::Rule(bit) => return rules & bit != 0,
-            Atom::Field { test, contents_seen } => (test, contents_seen),
+            Atom::Field { test, contents_seen, has_fitted, has_misfitted } => {
+                (test, contents_seen, has_fitted, has_misfitted)
+            }
         };
         let Some(content) = field(test.field, Form::Exact) else { return false };
         let result = test.apply(&content, &self.words);
+        if let Some(fits) = test.has_form_of(&content) {
+            (if fits { has_fitted } else { has_misfitted }).store(true, Relaxed);
+        }
 
         let name = |value: quorate_kernel::Value| {
             let name = self.words.values.get(usize::from(value.0));
@@ -245,7 +260,12 @@ impl Atom {
 
         let test =
             FieldTest::read(parts, fields, words).map_err(|why| format!("in `{text}`, {why}"))?;
-        Ok(Self::Field { test, contents_seen: Mutex::new(Some(BTreeSet::new())) })
+        Ok(Self::Field {
+            test,
+            contents_seen: Mutex::new(Some(BTreeSet::new())),
+            has_fitted: false.into(),
+            has_misfitted: false.into(),
+        })
     }
 }
 
