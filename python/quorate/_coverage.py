@@ -65,7 +65,7 @@ _Site = tuple[types.CodeType, ast.expr]
 Mistakes = dict[BaseException, Place | None]
 
 #: The types of a class attribute that is replaced, and never changed in place.
-_PLAIN_DEFAULTS = (type(None), bool, int, float, bytes, tuple, frozenset)
+_PLAIN_DEFAULTS = (type(None), bool, int, float, str, bytes, tuple, frozenset)
 
 
 class Point(NamedTuple):
@@ -283,11 +283,10 @@ class Coverage:
                 if name.isupper() or name.startswith("__") or is_declaration:
                     continue
 
-                # Any other number is more likely a constant, such as the size of a quorum.
-                is_plain = type(default) in _PLAIN_DEFAULTS
-                is_label = type(default) is str or isinstance(default, enum.Enum)
+                # A value that is not empty may be a constant, such as the size of a quorum.
+                is_plain = type(default) in _PLAIN_DEFAULTS or isinstance(default, enum.Enum)
                 is_misspelt = bool(difflib.get_close_matches(name, never_read, cutoff=0.8))
-                if is_label or is_plain and (not default or is_misspelt):
+                if is_plain and (not default or is_misspelt):
                     yield name
 
     def change_of(self, attribute: str) -> int:

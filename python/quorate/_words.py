@@ -34,7 +34,8 @@ def words_of(inspection: Inspection) -> list[str]:
         if kind is str:
             texts.add(thing)
         elif kind is types.CodeType:
-            pending += [*thing.co_consts, *thing.co_names]
+            # The name of a constant, as in `role = LEADER`, is not the text that it stands for.
+            pending += thing.co_consts
         elif kind is dict:
             pending += thing.items()
         elif kind in (tuple, list, set, frozenset):

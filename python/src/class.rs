@@ -154,6 +154,9 @@ impl Class {
             return Err(Error::question(text).into());
         }
 
+        let required = &question.subject.require;
+        Python::attach(|py| self.subject.call_method1(py, "refuse_hidden_fields", (required,)))?;
+
         self.session.must_be_finite.store(question.method == Method::Check, Ordering::Relaxed);
         // Handlers take turns on Python's lock, so more threads seldom help.
         question.budget.threads.get_or_insert(1);

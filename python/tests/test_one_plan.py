@@ -550,14 +550,14 @@ def test_an_invariant_about_an_attribute_that_nothing_assigns_is_not_tested(firs
 
 def test_an_invariant_about_crashes_may_read_a_constant():
     class Node(q.Protocol, n=3, f=1):
-        quorum = 2
+        quorum, kind = 2, "acceptor"
 
         def on_input(self):
             self.is_asked = True
 
         @staticmethod
         def invariant_enough_up(processes):
-            return len(processes) >= Node.quorum
+            return sum(process.kind == "acceptor" for process in processes) >= Node.quorum
 
     assert q.check(Node).proved
 
@@ -576,7 +576,21 @@ def test_random_runs_of_a_large_group_have_equal_inputs_too():
 def test_a_large_group_with_a_theorem_has_its_reachable_states(write):
     predicate = "    def reachable_vote(self):\n        return self.accepted is not None\n\n"
     file = changed_paxos(write, ("    def on_message(", predicate + "    def on_message("))
-    assert quorate("check", file, "-n", 101).returncode == 0
+    done = quorate("check", file, "-n", 101, "-v")
+    assert done.returncode == 0 and "with n = 3 and f = 1" in done.stdout, done.stdout
+
+
+@pytest.mark.full_size
+def test_a_state_that_only_the_usual_group_reaches_is_not_reached_in_a_small_one(write):
+    predicate = "    def reachable_three(self):\n        return self.phase == 2 and self.n == 3\n\n"
+    file = changed_paxos(write, ("    def on_message(", predicate + "    def on_message("))
+    done = quorate("check", file, "-n", 4)
+    assert done.returncode == 20 and "reached: three" in done.stdout, done.stdout
+
+
+def test_the_inputs_of_a_large_group_keep_the_theorem():
+    answer = ask("paxos.py", "-n", 20, "--inputs", ",".join("01" * 10))
+    assert answer.proves_whole("agreement", (20, 9)), answer
 
 
 @pytest.mark.full_size
@@ -653,10 +667,12 @@ LEADER = "leader"
 
 class Node(q.Protocol, n=2, f=0):
     BOSS = "boss"
-    role, turns = "follower", 0
+    role, turns, first = "follower", 0, q.Ballot()
 
     def start(self):
-        self.seen = set()
+        self.seen, self.pair = set(), (LEADER, 1)
+        if self.me == 0:
+            self.first = self.ballot_above(self.first)
 
     def on_input(self):
         self.become("candidate")
@@ -700,6 +716,9 @@ def test_a_word_counts_only_if_the_code_can_assign_it_to_the_field(statement, wo
     ("condition", "code", "reason"),
     [
         ("role = p7", 2, "no process p7"),
+        ("role = Node.BOSS", 2, "may or may not mean"),
+        ("pair = (LEADER, 1)", 20, "no such word"),
+        ("first = none", 2, "Assign it to self.first in start"),
         ("seen = vote", 20, "another type"),
         ("seen = (vote,)", 20, "another type"),
     ],
@@ -715,6 +734,8 @@ def test_a_condition_that_no_content_can_meet_is_not_proved(condition, code, rea
         ("vote = (1.1, yes)", "violated"),
         ("vote = (2.1, yes)", "proved"),
         ("vote = (1, yes)", "inconclusive"),
+        ("vote = (1.9, yes)", "inconclusive"),
+        ("vote = ('1.1', yes)", "inconclusive"),
         ("ballot = 1.0", "violated"),
         ("ballot = none", "violated"),
     ],

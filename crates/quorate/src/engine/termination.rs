@@ -46,11 +46,8 @@ const RUNS_WORK: Work = Work::seconds(3.0);
 
 /// The number of seeds with which a run must stall.
 const SEEDS: u64 = 3;
-/// A cycle is looked for among so many timeouts after the network has settled, and so many events.
+/// A cycle is looked for among so many timeouts after the network has settled.
 const CYCLE_TIMEOUTS_MAX: usize = 100;
-const CYCLE_EVENTS_MAX: u64 = 5_000;
-/// The most beginnings that are tried for each end of a cycle. Leaders may rotate among 7 processes.
-const CYCLE_STARTS_MAX: usize = 8;
 
 const TOO_MANY_STATES: &str = "a process has too many states. If a variable such as a delay grows \
     without end, bound it. Otherwise raise --budget";
@@ -209,7 +206,7 @@ impl NetworkRunner<'_> {
             }
         }
         let steady = RunPlan { default_choices: true, ..timely.clone() };
-        self.cycle_in(&steady).or_else(|| self.counterexample_of(&timely))
+        self.cycle_in(&steady, CYCLE_TIMEOUTS_MAX).or_else(|| self.counterexample_of(&timely))
     }
 
     /// Returns a plan that prescribes only the steps before the network settles.
@@ -247,12 +244,9 @@ impl NetworkRunner<'_> {
     }
 
     /// Returns the shortest beginning of a run that has a cycle from just before one timeout to
-    /// just before another, if it finds one.
-    pub(super) fn cycle_in(&self, plan: &RunPlan) -> Option<Counterexample> {
-        let first = self.simulator().run_until(plan, CYCLE_EVENTS_MAX, self.experiment.deadline());
-        let end_time = first.outcome.end.end_time.min(plan.end_time);
-        let events =
-            self.record(&RunPlan { end_time, events_min: 0, ..plan.clone() }).trace?.events;
+    /// just before another, if it finds one. For each end of a cycle it tries `starts_max` starts.
+    pub(super) fn cycle_in(&self, plan: &RunPlan, starts_max: usize) -> Option<Counterexample> {
+        let events = self.record(plan).trace?.events;
         let timeouts = events.iter().filter(|event| matches!(event.kind, EventKind::Timer { .. }));
         let mut times = Vec::from_iter(timeouts.filter_map(|event| event.at?.checked_sub(1)));
         times.retain(|time| *time > plan.gst);
@@ -268,7 +262,9 @@ impl NetworkRunner<'_> {
                 if pending.due >= NEVER {
                     continue;
                 }
-                oldest = oldest.min(pending.since);
+                if matches!(pending.event, EnabledEvent::Message(..)) {
+                    oldest = oldest.min(pending.since);
+                }
                 match pending.event {
                     EnabledEvent::Timer(who, ..) => waits.push((who, pending.due - end_time)),
                     EnabledEvent::Message(id, _) => waits.push((id.to, pending.due - end_time)),
@@ -278,7 +274,7 @@ impl NetworkRunner<'_> {
 
             // A cycle that is shorter than a message's delay would starve that message.
             let is_start = |(start, earlier): &&(u64, Vec<_>)| *start < oldest && *earlier == waits;
-            for (start, _) in moments.iter().rev().filter(is_start).take(CYCLE_STARTS_MAX) {
+            for (start, _) in moments.iter().rev().filter(is_start).take(starts_max) {
                 let cycle = RunPlan { cycle_start: Some(*start), ..beginning.clone() };
                 if self.stalls(&cycle) {
                     return self.counterexample_of(&cycle);

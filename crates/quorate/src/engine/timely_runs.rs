@@ -16,6 +16,10 @@ use crate::work::Work;
 /// which the usual price of an event does not expect.
 const INTERPRETED_EVENTS_MAX: u64 = 60_000;
 
+/// A cycle is looked for among so many events, and with so many starts for each of its ends.
+const CYCLE_EVENTS_MAX: u64 = 5_000;
+const CYCLE_STARTS_MAX: usize = 8;
+
 impl NetworkRunner<'_> {
     /// Makes runs in which nothing fails.
     pub(super) fn calm_runs(&self, work: Work) -> Result<Evidence> {
@@ -79,7 +83,7 @@ impl NetworkRunner<'_> {
             && self.required[index].name == TERMINATION
             && !checked.outcome.quiescent
             && !checked.outcome.truncated
-            && let Some(cycle) = self.cycle_in(plan)
+            && let Some(cycle) = self.early_cycle_in(plan)
         {
             let stall = Finding::Violated(Counterexample { source, ..cycle });
             evidence.findings.push((self.required[index], stall));
@@ -110,6 +114,13 @@ impl NetworkRunner<'_> {
             evidence.findings.extend(required.map(|required| (*required, Finding::Sampled)));
         }
         evidence
+    }
+
+    /// Looks briefly for a cycle near the beginning of a run that stalls.
+    fn early_cycle_in(&self, plan: &RunPlan) -> Option<Counterexample> {
+        let first = self.simulator().run_until(plan, CYCLE_EVENTS_MAX, self.experiment.deadline());
+        let end_time = first.outcome.end.end_time.min(plan.end_time);
+        self.cycle_in(&RunPlan { end_time, events_min: 0, ..plan.clone() }, CYCLE_STARTS_MAX)
     }
 }
 

@@ -57,6 +57,8 @@ const SETTINGS_MAX: usize = 16;
 /// The most combinations that get random runs beside a proof, and the work of those runs.
 const SAMPLED_SETTINGS_MAX: usize = 1_000;
 const SAMPLED_SETTINGS_WORK: Work = Work::seconds(5.0);
+/// The largest group with a theorem whose reachable states are looked for in that group first.
+const REACHED_N_MAX: u16 = 16;
 /// The most variations that are searched for the safety that is not monotone.
 const UNSATURATED_MAX: usize = 4;
 /// The work after which no further variation is searched.
@@ -471,10 +473,11 @@ pub(super) fn reachability(
         return Ok(());
     }
 
-    // The run must exist in the group of the proof, and not only in a variation. But a theorem takes
-    // groups that no search does, so the usual group stands in, as for its other real runs.
+    // The run must exist in the group of the proof, and not only in a variation. But a theorem
+    // takes groups whose runs are too long, so the usual group stands in, and the note says so.
     let mut groups = vec![asked.group];
     if scheduler.ledger.has_theorem()
+        && asked.group.n > REACHED_N_MAX
         && let Some(usual) = asked.with_usual_group().filter(|usual| usual.group.n < asked.group.n)
     {
         groups.retain(|group| group.n <= SEARCHED_MAX);
@@ -499,7 +502,10 @@ pub(super) fn reachability(
         let found = violations(&never, &ledger.evidence);
         if let Some(violation) = found.iter().find(|violation| violation.required.name == name) {
             let trace = violation.counterexample.run.trace.clone().map(Box::new);
-            let how = violation.counterexample.source.to_string();
+            let mut how = violation.counterexample.source.to_string();
+            if never.group != asked.group {
+                how += &format!(", with n = {} and f = {}", never.group.n, never.group.f);
+            }
             evidence.notes.push(Note::Reached { name, how, trace });
         } else {
             evidence.misses_reachable_state = true;

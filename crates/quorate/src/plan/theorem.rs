@@ -322,7 +322,15 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
         theorem.theorem().is_some_and(|summary| summary.sizes.contains(n, f))
             || asked.group.n > SEARCHED_MAX
     };
-    let usual = asked.with_usual_group().filter(|usual| usual.group != asked.group);
+
+    // The usual group cannot take the inputs of another. Any proposal among those is as good.
+    let has_proposal = asked.inputs.iter().flatten().any(Option::is_some);
+    let mut question = asked.question.clone();
+    if has_proposal && asked.network.is_some() {
+        question.subject.inputs.clear();
+    }
+    let usual = asked.try_with(question).and_then(|general| general.with_usual_group());
+    let usual = usual.filter(|usual| usual.group != asked.group);
     let usual = usual.filter(is_covered);
     if let Some(usual) = &usual {
         let runs = further_runs(scheduler, usual)?;

@@ -130,6 +130,7 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
     match (&literal.syntax, content) {
         (Syntax::Bare, _) => word_equals(literal.source, content, words),
         (Syntax::Quoted(text), Term::Text(content)) => (**text == **content).into(),
+        (Syntax::Quoted(_), _) if ballot_parts(content).is_some() => Match::Unclear,
         // A member of a `StrEnum` is equal to a text.
         (Syntax::Quoted(_), Term::Node(node)) if !node.members.is_empty() => Match::Unclear,
         (Syntax::Quoted(name), Term::Value(value)) => {
@@ -202,8 +203,9 @@ pub(super) fn enum_of(members: &[&'static str]) -> (&'static str, Vec<&'static s
 /// an `Enum`, a class, a text or a number.
 fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
     let value = words.named_value(word);
+    let is_path = word.contains('.') && number(word).is_none() && value.is_none();
     if let Some((round, proposer)) = ballot_parts(content) {
-        return ballot_equals(word, round, proposer);
+        return ballot_equals(word, (round, proposer), words.n);
     }
     match content {
         Term::Value(content) if value.is_some() => (value == Some(*content)).into(),
@@ -213,8 +215,13 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
         Term::Value(content) if words.has_misleading_numbers() => {
             Match::from(word == content.to_string()).min(Match::Unclear)
         }
-        // `Role.LEADER` may be a member of an `IntEnum`, which is equal to its number.
-        Term::Int(_) if word.contains('.') && number(word).is_none() => Match::Unclear,
+        // `Role.LEADER` may be a member of an `IntEnum`, or a constant that stands for anything.
+        Term::Int(_) | Term::Float(_) | Term::Bool(_) | Term::Value(_) | Term::Process(_)
+            if is_path =>
+        {
+            Match::Unclear
+        }
+        Term::Text(text) if is_path && **text != *word => Match::Unclear,
         Term::Node(Node { name, members: members @ [_, ..], .. }) => {
             member_equals(word, name, members)
         }
@@ -250,16 +257,17 @@ fn ballot_parts(content: &Term) -> Option<(i128, u16)> {
 }
 
 /// Returns whether `word` names a ballot as a run shows it: `2.1`, or `none` for the lowest.
-fn ballot_equals(word: &str, round: i128, proposer: u16) -> Match {
-    let parts = word.split_once('.').map(|(round, proposer)| (round.parse(), proposer.parse()));
+fn ballot_equals(word: &str, (round, proposer): (i128, u16), n: u16) -> Match {
+    let parts =
+        word.split_once('.').map(|(round, proposer)| (round.parse(), proposer.parse::<u16>()));
     match (word, parts) {
-        (_, Some((Ok(named_round), Ok(named_proposer)))) => {
+        (_, Some((Ok(named_round), Ok(named_proposer)))) if named_proposer < n => {
             ((round, proposer) == (named_round, named_proposer)).into()
         }
         ("Ballot", _) => Match::Yes,
         ("none", _) => (round == 0).into(),
         ("None" | "-", _) => Match::from(round == 0).min(Match::Unclear),
-        // A bare number may mean the round.
+        // Another number may mean the round, or name a proposer that does not exist.
         _ if number(word).is_some() => Match::Unclear,
         _ => Match::No,
     }
