@@ -55,13 +55,6 @@ def assigned_words_of(inspection: Inspection) -> list[tuple[str, list[str]]]:
     return result
 
 
-def always_assigned(definition: Definition | None) -> set[str]:
-    """Returns the attributes that a function assigns to outside any condition or loop."""
-    body = definition.body if definition else []
-    simple = [statement for statement in body if isinstance(statement, ast.Assign | ast.AnnAssign)]
-    return {attribute for statement in simple for attribute, _ in _assignments(statement)}
-
-
 class _Reader:
     """Tells which constants an expression of the user's code can be."""
 
@@ -130,7 +123,7 @@ def _argument_of(call: ast.Call, name: str, position: int) -> ast.expr | None:
     return next((keyword.value for keyword in call.keywords if keyword.arg == name), None)
 
 
-def _assignments(definition: ast.stmt) -> list[tuple[str, ast.expr | None]]:
+def _assignments(definition: Definition) -> list[tuple[str, ast.expr | None]]:
     """Returns each attribute that a function assigns to, with the expression if there is one."""
     pending: list[tuple[ast.expr, ast.expr]] = []
     for node in ast.walk(definition):

@@ -44,6 +44,7 @@ from ._problems import ALIASES, PROBLEMS, default_promises
 from ._roles import SERVED, Parameter, RoleClass, read_roles, takes, written
 from ._tables import Tables
 from ._tasks import Reply
+from ._tested_fields import TestedFields
 from ._threshold import ThresholdRounds, check_class
 
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
@@ -103,6 +104,8 @@ class Declaration:
 
     #: Whether the question has given clocks to a replayed class that declares none.
     _is_asked_with_clocks = False
+    #: The attributes that the conditions of the question test. Until one is asked, there are none.
+    tested_fields = TestedFields()
 
     def __init__(
         self,

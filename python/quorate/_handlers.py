@@ -301,6 +301,10 @@ class Handlers(Group):
         handler = getattr(type(process), name)
         if call.handler == "send":
             self._send_in_round(handler, process, call.round)
+        elif call.handler == "start":
+            coroutine = handler(process, *arguments)
+            self.subject.tested_fields.note_boot(role, process)
+            return coroutine
         elif call.handler != "receive":
             return handler(process, *arguments)
         elif self.subject.only_counts:

@@ -400,7 +400,14 @@ class Replayer:
         if not self._goes_on(call):
             live.poll(call)
         first = len(live.marks)
-        watch = _Watch(self._subject, live) if callbacks is None else None
+        watched = self._subject.watched_attributes()
+        watch = _Watch(self._subject, live, watched) if callbacks is None else None
+
+        # A condition does not divide steps, because a saved run must repeat without it.
+        tested = self._subject.tested_fields
+        wider = None
+        if watch and watched is not None and not tested.names <= watched:
+            wider = _Watch(self._subject, live, watched | tested.names)
 
         while not live.is_idle() and len(live.marks) != callbacks:
             live.run_callback()
@@ -408,6 +415,8 @@ class Replayer:
                 raise Suspended(step.suspended)
             if watch and watch.has_missed_a_state():
                 return _Attempt(live, step, first, len(live.marks) - 1)
+            if wider and wider.has_missed_a_state():
+                tested.note_missed_state()
 
             most = SPINNING_CALLBACKS_MAX if live.is_spinning else CALLBACKS_MAX
             if len(live.marks) % most == 0 and not live.is_idle():
@@ -649,9 +658,9 @@ def visible(live: Live, name: str) -> Any:
 class _Watch:
     """Finds the callback before which a step must stop, so that predicates see every state."""
 
-    def __init__(self, subject: Any, live: Live) -> None:
+    def __init__(self, subject: Any, live: Live, watched: set[str] | None) -> None:
         self._live = live
-        self._watched = subject.watched_attributes()
+        self._watched = watched
         self._durable = subject.durable_names
         self._seen = self._snapshot()
         self._has_changed = False

@@ -30,7 +30,7 @@ from typing import Any, NoReturn
 from . import _core, _virtual
 from ._anonymous import Machine, machine
 from ._api import Protocol, Service
-from ._assigned import always_assigned, assigned_words_of
+from ._assigned import assigned_words_of
 from ._automaton import automaton
 from ._declaration import REPLAY_SETTINGS, Declaration, roots_of
 from ._driver import Driver, growth_error
@@ -42,8 +42,9 @@ from ._outside import Outside
 from ._places import shown
 from ._properties import read_properties
 from ._replay import Histories
-from ._roles import RoleClass, written
+from ._roles import RoleClass
 from ._source import forget_files, hash_of_files
+from ._tested_fields import TestedFields
 from ._words import words_of
 
 #: The largest value of a bound of a replay.
@@ -211,25 +212,10 @@ class Subject(Declaration):
         """Returns the reason why no search can check the class, if there is one."""
         return next((error for error in self.numeric_roles.values() if error.is_timed), None)
 
-    def refuse_hidden_fields(self, required: list[str]) -> None:
-        """Refuses a condition on an attribute whose first value stays in the class.
-
-        No state has that value, so the condition would be false for it. `class.rs` calls this.
-        """
-        conditions = " ".join(name for name in required if name.startswith("never "))
-        fields = set(re.findall(r"(?:\bnever|\band|\bthen|:) *(\w+)[. ]", conditions))
-
-        for role in (self.members, *self.roles):
-            start = getattr(getattr(role.cls, "start", None), "__code__", None)
-            for name in sorted(fields & self.inspection.assigned & written(role.cls)):
-                is_computed = hasattr(inspect.getattr_static(role.cls, name), "__get__")
-                if name in role.defaults or name in role.first_values or is_computed:
-                    continue
-                if name not in always_assigned(start and self.inspection.sources.definition(start)):
-                    message = (
-                        f"A condition cannot see the first value of {role.cls.__name__}.{name}"
-                    )
-                    raise QuestionError(f"{message}. Assign it to self.{name} in start.")
+    def note_conditions(self, required: list[str]) -> None:
+        """Learns which attributes the conditions of a question test. `class.rs` calls it."""
+        self.tested_fields = TestedFields(required)
+        self.tested_fields.note_deletions((self.members, *self.roles), self.inspection)
 
     def limits_of_replay(self) -> tuple[str | None, str | None]:
         """Returns why the class is replayed, and why only in random runs. `class.rs` calls it."""
@@ -479,6 +465,7 @@ class Subject(Declaration):
 
         # A counterexample stands whatever was left out of the search.
         if not is_violated:
+            self.tested_fields.refuse_unseen()
             notes += self._limits_of_search()
 
         self.traceback = None

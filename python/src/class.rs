@@ -155,7 +155,7 @@ impl Class {
         }
 
         let required = &question.subject.require;
-        Python::attach(|py| self.subject.call_method1(py, "refuse_hidden_fields", (required,)))?;
+        Python::attach(|py| self.subject.call_method1(py, "note_conditions", (required,)))?;
 
         self.session.must_be_finite.store(question.method == Method::Check, Ordering::Relaxed);
         // Handlers take turns on Python's lock, so more threads seldom help.

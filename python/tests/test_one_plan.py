@@ -755,6 +755,40 @@ def test_a_condition_names_a_ballot_as_a_run_shows_it(condition, outcome):
     assert q.check(Voter, max_timeouts=0, require=f"never {condition}").outcome == outcome
 
 
+REPLAYED = """
+import asyncio
+
+class Node(q.Protocol, n=2, f=0):
+    cursor = q.Ballot()
+
+    def start(self):
+        self.level, self.pending, self.cursor = 0, {}, None
+
+    async def on_input(self):
+        self.level = 2
+        await asyncio.sleep(0)
+        self.level, self.pending = 3, {self.me: asyncio.Event()}
+        del self.cursor
+
+    def invariant(self):
+        return self.pending is not None
+"""
+
+
+@pytest.mark.parametrize(
+    ("condition", "code", "reason"),
+    [
+        ("level = 2", 2, "between two turns"),
+        ("level = 3", 10, "this can happen"),
+        ("pending has p1", 20, "unclear"),
+        ("cursor = 1.0", 2, "after `del`"),
+    ],
+)
+def test_a_condition_that_has_missed_a_value_is_not_proved(condition, code, reason, write):
+    done = quorate("check", write(REPLAYED), "--require", f"never {condition}")
+    assert done.returncode == code and reason in done.stdout + done.stderr, done.stdout
+
+
 def test_a_refusal_comes_before_any_search():
     verdict = q.check(load(str(CASES / "p01_nack.py"), None), all_sizes=True, verbose=True)
     assert verdict.outcome == "inconclusive"

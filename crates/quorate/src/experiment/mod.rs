@@ -56,9 +56,9 @@ use quorate_simulator::catch_panics;
 use quorate_simulator::semantics::{Names, SystemModel};
 use quorate_threshold::theorem::Sizes;
 
-pub(crate) use self::condition::Ambiguity;
 use self::condition::Condition;
 pub use self::condition::NEVER;
+pub(crate) use self::condition::{Ambiguity, ImpossibleOperand};
 pub(crate) use self::derivation::{RAISED_MAX, TESTED_RESOLUTION_TICKS, Widening};
 pub use self::network::Network;
 #[cfg(feature = "all-sizes")]

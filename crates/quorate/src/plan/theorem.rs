@@ -354,7 +354,7 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
     Ok(exercise(&runs, theorem).then_some(runs))
 }
 
-/// Takes termination out of a theorem if a run stalls, or if a search proves it without a condition.
+/// Takes termination out of a theorem if a run stalls, or a search proves it without a condition.
 fn test_termination(
     scheduler: &mut Scheduler,
     asked: &Experiment,

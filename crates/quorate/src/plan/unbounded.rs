@@ -60,8 +60,8 @@ use crate::scope::Limit;
 use crate::task::Task;
 use crate::work::Work;
 
-/// The work of a probe for code that is replayed. Its states never merge, so random runs reach a deep bug long
-/// before a breadth-first search does, and the usual work would pay for only one or two of them.
+/// The work of a probe for replayed code. Its states never merge, so random runs reach a deep bug
+/// long before a breadth-first search does, and the usual work would pay for only one or two.
 const REPLAY_PROBE: Work = PROBE.times(16);
 /// The work of a search that ends before a smaller case would be worth its start.
 const SMALL: Work = Work::STATE.times(150_000);

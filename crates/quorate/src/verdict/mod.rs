@@ -50,7 +50,7 @@ pub use self::summary::{Line, Topic};
 pub use crate::assumed::{Assumed, Unbounded};
 pub use crate::evidence::Condition;
 use crate::evidence::{Evidence, Explored, Stop};
-use crate::experiment::{Ambiguity, Experiment, Required};
+use crate::experiment::{Ambiguity, Experiment, ImpossibleOperand, Required};
 pub use crate::note::{Note, Survival, Weight};
 pub use crate::phrase::abridged;
 use crate::question::{Bounds, Method, Question, SWEEP_RUNS, Sweep};
@@ -393,7 +393,16 @@ impl Report {
         let violated = self.violated();
         for condition in &self.asked.conditions {
             if !violated.contains(&condition.name) {
-                self.notes.extend(condition.impossible_operand(&self.asked));
+                let impossible = condition.impossible_operand(&self.asked);
+                self.notes.extend(impossible.map(|operand| match operand {
+                    ImpossibleOperand::UnknownWord { word, hint } => {
+                        Note::UnknownWord { word, hint }
+                    }
+                    ImpossibleOperand::UnassignedWord { word, field } => {
+                        Note::UnassignedWord { word, field }
+                    }
+                    ImpossibleOperand::OtherForm(field) => Note::OtherForm(field),
+                }));
             }
             let unmatched = condition.unmatched();
             self.notes.extend(unmatched.map(|(field, values)| Note::NeverMatched(field, values)));

@@ -247,6 +247,11 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
     }
 }
 
+/// Returns true if a content has an object of replayed code, of which a state keeps only the class.
+pub(super) fn has_hidden_object(content: &Term) -> bool {
+    content.any(&|term| matches!(term, Term::Node(Node { name: "object", .. })))
+}
+
 /// Returns the round and the proposer of a ballot of the package.
 fn ballot_parts(content: &Term) -> Option<(i128, u16)> {
     let Term::Node(Node { name: "Ballot", fields, .. }) = content else { return None };

@@ -186,6 +186,10 @@ impl FieldTest {
     pub(super) fn apply(&self, content: &Term, words: &Vocabulary) -> Option<Match> {
         let Ok(part) = self.part(content) else { return Some(Match::Unclear) };
         Some(match (&self.test, part?) {
+            (Test::EqualsDynamic(literal), part) if dynamic::has_hidden_object(part) => {
+                let is_none = matches!(literal.source, "None" | "-");
+                if is_none { Match::No } else { Match::Unclear }
+            }
             (Test::Equals(operand), part) => (part == operand).into(),
             (Test::IsVariant(name), part) => {
                 matches!(part, Term::Node(node) if node.name == *name).into()
@@ -201,7 +205,9 @@ impl FieldTest {
                 let is_equal = |term: &Term| dynamic::compare(term, wanted) == Some(Equal);
                 if part.any(&|term| term == wanted) {
                     Match::Yes
-                } else if self.is_dynamic && part.any(&is_equal) {
+                } else if self.is_dynamic
+                    && (part.any(&is_equal) || dynamic::has_hidden_object(part))
+                {
                     Match::Unclear
                 } else {
                     Match::No

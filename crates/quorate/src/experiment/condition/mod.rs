@@ -35,7 +35,6 @@ pub(super) use self::field_test::InitialFields;
 use self::field_test::{FieldTest, OPERATORS, unknown};
 use self::typed::Vocabulary;
 use crate::error::{Error, Result, refuse};
-use crate::note::Note;
 use crate::script::read_id;
 
 /// The prefix of the name of a requirement that asks whether something can happen.
@@ -67,6 +66,16 @@ pub(crate) enum Ambiguity {
     Content(&'static str, String),
     /// Two rules of this clause have fired in one step, which does not record their order.
     Order(&'static str),
+}
+
+/// Why a field can never be equal to the operand of a test.
+pub(crate) enum ImpossibleOperand {
+    /// The code has no such word. The hint ends a sentence, with a similar word if there is one.
+    UnknownWord { word: String, hint: String },
+    /// The code assigns only other constants to the field.
+    UnassignedWord { word: String, field: &'static str },
+    /// This field has had only data of other forms.
+    OtherForm(&'static str),
 }
 
 /// A clause is a list of atoms that become true one after the other at one process.
@@ -147,8 +156,11 @@ impl Condition {
         })
     }
 
-    /// Returns the note on an operand that its field has never had, and evidently cannot have.
-    pub(crate) fn impossible_operand(&self, protocol: &CatalogueEntry) -> Option<Note> {
+    /// Returns an operand that its field has never had, and evidently cannot have.
+    pub(crate) fn impossible_operand(
+        &self,
+        protocol: &CatalogueEntry,
+    ) -> Option<ImpossibleOperand> {
         let known = protocol.words.as_ref()?;
         for atom in &self.atoms {
             let Atom::Field { test, contents_seen, has_fitted, has_misfitted } = atom else {
@@ -162,11 +174,11 @@ impl Condition {
             if let Some(word) = named.find(|word| !known.contains(word)) {
                 let near = hint(&word, known.iter().map(String::as_str));
                 let hint = if near.is_empty() { ".".into() } else { near };
-                return Some(Note::UnknownWord { word, hint });
+                return Some(ImpossibleOperand::UnknownWord { word, hint });
             }
 
             if has_misfitted.load(Relaxed) && !has_fitted.load(Relaxed) {
-                return Some(Note::OtherForm(test.field));
+                return Some(ImpossibleOperand::OtherForm(test.field));
             }
 
             let mut assigned = protocol.assigned_words.iter();
@@ -174,7 +186,7 @@ impl Condition {
                 && let Some(word) = test.constant(&self.words)
                 && !constants.contains(&word)
             {
-                return Some(Note::UnassignedWord { word, field: test.field });
+                return Some(ImpossibleOperand::UnassignedWord { word, field: test.field });
             }
         }
         None
