@@ -19,7 +19,7 @@ use quorate_terminal::text::printable;
 use crate::failure::Failure;
 
 /// A question that is answered within this time shows nothing but its answer.
-const SILENCE: Duration = Duration::from_millis(700);
+const SILENCE: Duration = Duration::from_millis(400);
 /// The time after a signal in which the engines must have stopped. Some never look for one, as
 /// while they minimise a run.
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
