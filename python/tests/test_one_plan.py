@@ -271,6 +271,7 @@ REPORTED = [
     ("short_timeout.py --require termination", 12, ["the run repeats"]),
     ("short_timeout.py", 0, ["^proved for all n", "Termination is not promised, and is violated"]),
     ("short_timeout.py --all-sizes --require termination", 12, ["faults      none"]),
+    ("never_decides.py -n 12 -f 2", 20, ["^not-tested: agreement"]),
     ("never_decides.py --all-sizes", 20, ["^not-tested: agreement"]),
     ("reachable_dropped.py --all-sizes", 20, ["not reached: decision"]),
     ("own_invariant.py --all-sizes --expect holds", 1, ["^violated: one-value"]),

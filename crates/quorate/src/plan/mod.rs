@@ -173,6 +173,13 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experi
         return Ok(None);
     }
 
+    // Not even the usual group has exercised the theorem, so a larger one is not worth a search.
+    let is_idle = scheduler.ledger.has_vacuous_theorem() && !scheduler.ledger.has_theorem();
+    if is_idle && asked.is_larger_than_usual() && !asked.is_bounded() {
+        guided::sample(scheduler, asked)?;
+        return Ok(None);
+    }
+
     if asked.clocks().is_some() {
         clocks::check(scheduler, asked)?;
         return Ok(None);
