@@ -91,6 +91,8 @@ impl NetworkRunner<'_> {
     ) -> Result<NetworkSearchOptions> {
         let mut options = self.options(Search::OPTIONAL, work, durations)?;
         options.budget.steps_max = work.map(|work| work.0);
+        // This search gathers whole quorums, so a state holds something of every process.
+        options.scope.step_cost *= u64::from(self.experiment.group.n / 3).max(1);
         // Only safety is decided, and GST may come after any finite run.
         options.scope.has_gst = false;
         options.scope.timer_ratio = None;

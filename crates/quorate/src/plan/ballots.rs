@@ -50,9 +50,6 @@ use crate::work::Work;
 const USUAL_WORK: Work = Work::seconds(4.0);
 /// The same if it asks for any number of rounds.
 const ASKED_WORK: Work = Work::seconds(20.0);
-/// The largest group for which the proof is tried unasked. It lists a process's sets of voters in
-/// one go, so its limit on work cannot stop it in time for a larger one.
-const UNASKED_N_MAX: u16 = 7;
 /// A search with more inputs is tried only if so many times the work of the last one is left.
 const LEAST_GROWTH: u64 = 4;
 /// The same for a protocol with a log, whose entries tell the inputs apart.
@@ -254,8 +251,6 @@ fn prove_safety(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending>
         Ending::NoSearch(obstacle)
     } else if !has_ballots {
         Ending::NoSearch(HAS_NO_BALLOTS)
-    } else if asked.task != Task::AllBallots && asked.group.n > UNASKED_N_MAX {
-        Ending::Done
     } else {
         search(scheduler, asked)?
     };

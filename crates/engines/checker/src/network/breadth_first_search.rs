@@ -287,11 +287,12 @@ impl<'s> BreadthFirstSearch<'s> {
         }
     }
 
-    /// Returns the work so far, in states: those found, and the cost of the protocol's code.
+    /// Returns the work so far, in states: those found, the protocol's code, and the reductions.
     fn work(&self) -> u64 {
         let system = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
         self.progress.states.load(Ordering::Relaxed)
             + self.scope.step_cost * system.evaluations()
+            + system.symmetry_work()
             + system.reductions().work_of(self.found.explored.transitions)
     }
 

@@ -21,6 +21,8 @@ use crate::network::model::transition_system::TransitionSystem;
 /// The work of the search for a shorter counterexample, times the square of the number of
 /// processes. Both the size of a state and the number of its successors grow with that number.
 const SHORTEST_WORK: u64 = 10_000_000;
+/// The work, in states, by which the test of one orbit may overrun a deadline: about four seconds.
+const ORBIT_WORK_MAX: u64 = 2_000_000;
 
 /// Model-checks a message-passing protocol by searching every state within the given bounds, on
 /// `threads` threads.
@@ -189,7 +191,11 @@ fn search_all_processes(
         LoggedInterner::new(ProtocolInterner::new(question), checkpoint_file.is_some());
     tables.hosts = hosts;
     if hosts.is_none() && checkpoint_file.is_none() && checkpoint.is_none() {
-        tables.interner.deadline = question.budget.deadline;
+        let SearchBudget { deadline, steps_max, .. } = question.budget;
+        tables.interner.deadline = deadline;
+
+        // The test of an orbit cannot stop half way, and so needs a limit of its own.
+        tables.interner.orbit_work_max = steps_max.or(deadline.map(|_| ORBIT_WORK_MAX));
     }
     match resume(&mut tables, &mut checkpoint) {
         None => {

@@ -225,6 +225,9 @@ pub(crate) struct ProtocolInterner<'q, P: Protocol> {
     /// The time after which a step with many outcomes is truncated. A search may set it only if it
     /// reports `is_truncated`, and never needs the same tables again, as for a checkpoint.
     pub(crate) deadline: Option<Instant>,
+    /// The work, in states, after which the test of one orbit gives up symmetry. A search may set
+    /// it only if it never needs the same tables again.
+    pub(crate) orbit_work_max: Option<u64>,
     pub(crate) annotations: Annotations,
     /// A cache of the effects of bit-flip patterns on encoded messages, states and records.
     pub(crate) flips: BitFlipEffectCache,
@@ -274,6 +277,7 @@ impl<'q, P: Protocol> ProtocolInterner<'q, P> {
             table: TransitionTable::default(),
             is_truncated: Cell::new(false),
             deadline: None,
+            orbit_work_max: None,
             annotations: Annotations::new(false).with_mutation(question.scope.mutation),
             flips: BitFlipEffectCache::default(),
             timer_names: None,

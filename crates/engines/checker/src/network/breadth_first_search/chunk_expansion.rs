@@ -61,10 +61,14 @@ impl BreadthFirstSearch<'_> {
             if index % POLL_INTERVAL == 0 {
                 let done = if index == 0 { 0 } else { POLL_INTERVAL };
                 stop = self.poll_limits(&batch, chunk, done, expander.bytes());
-                if stop.is_some() {
-                    break;
-                }
+            } else if std::mem::take(&mut expander.tables.has_fetched) {
+                // One new step of a large group may take as long as thousands of states.
+                stop = self.poll_work_and_time();
             }
+            if stop.is_some() {
+                break;
+            }
+
             let (words, fingerprint) = chunk.get(index);
             let expanded = batch.expand(expander, index as u32, (words, fingerprint));
             if self.must_restart.load(Ordering::Relaxed) {
@@ -118,12 +122,21 @@ impl BreadthFirstSearch<'_> {
         if self.checkpoint_file.is_some() {
             return None;
         }
+        let found = batch.bytes() + chunk.bytes();
+        let bytes = self.bytes() + tables_bytes + 2 * found;
+        self.poll_work_and_time().or_else(|| self.stop_reason(bytes))
+    }
+
+    fn poll_work_and_time(&self) -> Option<StopReason> {
+        if self.checkpoint_file.is_some() || self.hosts.is_some() {
+            return None;
+        }
+
         // One chunk can take an interpreter many seconds. The layer that reaches the limit is
         // discarded as a whole, so it does not matter where in it a thread stops.
-        if self.hosts.is_none() && self.states_max.is_some_and(|max| self.work() >= max) {
+        if self.states_max.is_some_and(|max| self.work() >= max) {
             return Some(StopReason::Time);
         }
-        let found = batch.bytes() + chunk.bytes();
-        self.stop_reason(self.bytes() + tables_bytes + 2 * found)
+        self.progress.stop_reason(self.deadline)
     }
 }

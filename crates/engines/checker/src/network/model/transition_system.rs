@@ -30,6 +30,10 @@ pub(crate) trait TransitionSystem: Send {
     fn evaluations(&self) -> u64 {
         0
     }
+    /// Returns the work of the tests of symmetry so far, in states.
+    fn symmetry_work(&self) -> u64 {
+        0
+    }
     /// Returns the size in bytes of all distinct run histories so far, as they are hashed.
     fn history_bytes(&self) -> u64 {
         0

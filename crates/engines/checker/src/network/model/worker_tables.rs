@@ -69,6 +69,8 @@ pub(crate) struct WorkerTransitionCache<'s> {
     /// For each interned history, the most recent run status and bit set of violated requirements,
     /// once for an incomplete and once for a complete run.
     verdicts: Vec<Option<(RunStatus, u64)>>,
+    /// Set whenever the shared system is asked for a step or a history, which may be much work.
+    pub(crate) has_fetched: bool,
 }
 
 /// The number of bits for the index of a process.
@@ -89,6 +91,7 @@ impl<'s> WorkerTransitionCache<'s> {
             histories: Vec::new(),
             checked: FxHashMap::default(),
             verdicts: Vec::new(),
+            has_fetched: false,
         };
         new.catch_up();
         new
@@ -237,6 +240,7 @@ impl<'s> WorkerTransitionCache<'s> {
 
     #[cold]
     fn fetch(&mut self, local_state: u32, event: u32) -> (u32, u32) {
+        self.has_fetched = true;
         let (mut system, from) = (self.system(), self.transitions.len());
         self.transitions.extend_from_slice(system.transitions(local_state, event));
         self.copy_new_ids(&*system);
@@ -333,6 +337,7 @@ impl<'s> WorkerTransitionCache<'s> {
     #[cold]
     fn fetch_history(&mut self, observations: u32, key: u32) -> u32 {
         let (process, entry) = ((key % (1 << PROCESS_BITS)) as u16, key >> PROCESS_BITS);
+        self.has_fetched = true;
         let (after, index) =
             (self.system().observe(observations, process, entry), observations as usize);
         self.histories.resize_with(self.histories.len().max(index + 1), IdMap::default);
@@ -354,6 +359,7 @@ impl<'s> WorkerTransitionCache<'s> {
     fn violations_uncached(&mut self, observations: u32, status: RunStatus, index: usize) -> u64 {
         let system = self.system;
         let violated = *self.checked.entry((observations, status)).or_insert_with(|| {
+            self.has_fetched = true;
             system.lock().unwrap_or_else(PoisonError::into_inner).violations(observations, status)
         });
         self.verdicts.resize(self.verdicts.len().max(index + 1), None);

@@ -6,6 +6,7 @@ use quorate_kernel::{Process, Protocol};
 use super::ProtocolInterner;
 use super::symmetry_tables::{ComparedEffects, EquivarianceCheck};
 use crate::network::model::transition::{InternedKind, RunStatus};
+use crate::network::model::transition_system::TransitionSystem as _;
 use crate::network::model::transition_table::{CachedTransition, TransitionEffects};
 
 impl<P: Protocol> ProtocolInterner<'_, P> {
@@ -125,8 +126,22 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
         self.run_pending_checks();
     }
 
+    /// Runs the checks of one orbit, which has up to n! members.
     fn run_pending_checks(&mut self) {
+        let work_before = self.symmetry_work();
         while let Some(check) = self.symmetry_tables.pending.pop() {
+            // A symmetry that is not checked must not be used, so the search begins again without.
+            if self.orbit_work_max.is_some_and(|max| self.symmetry_work() - work_before > max) {
+                self.symmetry_tables.reject_all();
+                return;
+            }
+
+            // A step is mostly looked up, but a history is copied, with a part for each process.
+            let is_step = matches!(check, EquivarianceCheck::Step { .. });
+            let eighths = if is_step { 1 } else { self.question.slot_count() };
+            let generators = self.symmetry_tables.failed.len();
+            self.symmetry_tables.work_eighths += (eighths * generators) as u64;
+
             match check {
                 EquivarianceCheck::Step { local_state, event } => {
                     self.check_step(local_state, event)

@@ -35,6 +35,7 @@ pub(crate) fn complete_findings<P: Protocol>(
     let reductions = Reductions::of(interner.question);
     found.unchecked_cycles = interner.cycle_detector.may_cycle() || reductions.ignores_call_numbers;
     found.further_work = interner.question.scope.step_cost * interner.evaluations()
+        + interner.symmetry_work()
         + reductions.work_of(found.explored.transitions);
     found.uses_timestamps = interner.uses_timestamps();
     found.has_lies = interner.has_lies();

@@ -308,6 +308,10 @@ impl<P: Protocol> TransitionSystem for LoggedInterner<'_, P> {
         self.interner.evaluations()
     }
 
+    fn symmetry_work(&self) -> u64 {
+        self.interner.symmetry_work()
+    }
+
     fn history_bytes(&self) -> u64 {
         self.interner.history_bytes()
     }

@@ -74,6 +74,10 @@ pub(crate) struct SymmetryTables {
     /// The symmetry generators that failed an equivariance check in this search attempt or an
     /// earlier one.
     rejected: FxHashSet<Transposition>,
+    /// Whether the checks have taken too much work, so that no other generators are tried either.
+    is_given_up: bool,
+    /// The work of the checks of this search attempt, in eighths of a state.
+    pub(crate) work_eighths: u64,
     /// Set when a reduction proves unsound, so that the search must restart.
     pub(crate) must_restart: Arc<AtomicBool>,
 }
@@ -126,6 +130,8 @@ impl Default for SymmetryTables {
             steps: 0,
             pending: Vec::new(),
             rejected: FxHashSet::default(),
+            is_given_up: false,
+            work_eighths: 0,
             must_restart: Arc::new(AtomicBool::new(false)),
         }
     }
@@ -141,6 +147,15 @@ impl SymmetryTables {
         self.failed[swap] = true;
         self.rejected.insert(self.swaps[swap]);
         self.must_restart.store(true, Ordering::Relaxed);
+    }
+
+    /// Gives up all symmetry, for this search attempt and the later ones.
+    pub(crate) fn reject_all(&mut self) {
+        for swap in self.in_use() {
+            self.reject(swap);
+        }
+        self.pending.clear();
+        self.is_given_up = true;
     }
 
     /// Returns the sets of interchangeable processes and values in use, without the sets of values
@@ -261,7 +276,13 @@ impl<P: Protocol> ProtocolInterner<'_, P> {
     pub(crate) fn find_symmetry(&mut self) {
         let question = self.question;
         let n = question.group.n;
-        let rejected = std::mem::take(&mut self.symmetry_tables).rejected;
+        let SymmetryTables { rejected, is_given_up, .. } =
+            std::mem::take(&mut self.symmetry_tables);
+        if is_given_up {
+            self.symmetry_tables.is_given_up = true;
+            return;
+        }
+
         // Timer overtaking counters are indexed by process, and generators do not permute them.
         let counted = question.scope.has_gst && question.scope.timer_ratio.is_some();
         let large = question.slot_count() > usize::from(PROCESSES_MAX);

@@ -84,6 +84,10 @@ impl<P: Protocol> TransitionSystem for ProtocolInterner<'_, P> {
         (self.table.transition_count() + histories) as u64
     }
 
+    fn symmetry_work(&self) -> u64 {
+        self.symmetry_tables.work_eighths / 8
+    }
+
     fn history_bytes(&self) -> u64 {
         let (counted, bytes) = self.counted_histories.get();
         let added: u64 = self.observation_table.iter().skip(counted).map(hashed_bytes).sum();

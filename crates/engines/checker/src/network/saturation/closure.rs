@@ -371,7 +371,10 @@ impl<'q, G: LocalSteps<'q>> Closures<G> {
                 return Err(StopReason::TooManySilentSteps.into());
             }
 
+            // A process has a node for each set of voters, so one closure may outlast the limits.
             graph.successors(node, &inbox, &mut edges)?;
+            graph.work().check()?;
+
             let storage = if allowed_items.is_none() { graph.storage(node) } else { None };
             let first_successor = silent.successors.len();
             for &id in &edges {

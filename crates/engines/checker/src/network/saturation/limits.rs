@@ -119,7 +119,7 @@ impl Budget {
 #[derive(Clone)]
 pub(super) struct Work<'q> {
     /// The work so far. Code that cannot stop adds to it directly, and the next call of
-    /// [`Work::spend`] takes that into account.
+    /// [`Work::check`] takes that into account.
     pub(super) done: u64,
     /// The search stops soon after `done` has exceeded this.
     pub(super) max: u64,
@@ -153,6 +153,12 @@ impl<'q> Work<'q> {
     #[inline]
     pub(super) fn spend(&mut self, amount: u64) -> Result<()> {
         self.done += amount;
+        self.check()
+    }
+
+    /// Fails if the search must stop, in view of the work that has been counted.
+    #[inline]
+    pub(super) fn check(&mut self) -> Result<()> {
         if self.done < self.next_poll {
             return Ok(());
         }
