@@ -34,16 +34,16 @@ use quorate_kernel::any::NO_DEADLOCK;
 use quorate_kernel::{Faults, Group, Links};
 use quorate_trace::Outcome;
 
-use super::bounds::with_one_parameter_changed;
+use super::bounds::{for_random_runs, inputs_of_proposers, with_one_parameter_changed};
 use super::breadth_first::{BRIEF, briefly, scaled, with_work};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use super::{Stages, assumptions};
+use super::{Stages, assumptions, stalls};
 use crate::engine::{Engine, NetworkRunner};
 use crate::error::{Error, Result};
 use crate::evidence::{AssumptionTest, Evidence, Finding};
 use crate::experiment::{ALL_SERVED, Experiment, Required};
-use crate::judge::{Verdict, judge, violations};
+use crate::judge::{Verdict, is_in_scope, judge, violations};
 use crate::note::Note;
 use crate::question::{Files, Question, SEARCHED_MAX};
 use crate::scope::Limits;
@@ -57,8 +57,6 @@ const SETTINGS_MAX: usize = 16;
 /// The most combinations that get random runs beside a proof, and the work of those runs.
 const SAMPLED_SETTINGS_MAX: usize = 1_000;
 const SAMPLED_SETTINGS_WORK: Work = Work::seconds(5.0);
-/// The largest group with a theorem whose reachable states are looked for in that group first.
-const REACHED_N_MAX: u16 = 16;
 /// The most variations that are searched for the safety that is not monotone.
 const UNSATURATED_MAX: usize = 4;
 /// The work after which no further variation is searched.
@@ -473,45 +471,56 @@ pub(super) fn reachability(
         return Ok(());
     }
 
-    // The run must exist in the group of the proof, and not only in a variation. But a theorem
-    // takes groups whose runs are too long, so the usual group stands in, and the note says so.
-    let mut groups = vec![asked.group];
-    if scheduler.ledger.has_theorem()
-        && asked.group.n > REACHED_N_MAX
-        && let Some(usual) = asked.with_usual_group().filter(|usual| usual.group.n < asked.group.n)
-    {
-        groups.retain(|group| group.n <= SEARCHED_MAX);
-        groups.insert(0, usual.group);
-    }
-
     for name in asked.reachability() {
-        let mut last = None;
-        for group in &groups {
-            let question = asked.question.clone().group(*group).require(name);
-            let Some(never) = asked.try_with(question) else { continue };
-            let ledger = scheduler.ask("reachability", &never, answer)?;
-            let is_reached = ledger.violation().is_some();
-            last = Some((never, ledger));
-            if is_reached {
-                break;
-            }
-        }
-        let Some((never, ledger)) = last else { continue };
+        // The run must exist in the group that was asked, and not only in a variation.
+        let question = asked.question.clone().group(asked.group).require(name);
+        let Some(never) = asked.try_with(question) else { continue };
+        let is_too_large = never.group.n > SEARCHED_MAX && scheduler.ledger.has_theorem();
+        let stages = if is_too_large { runs_of_large_group } else { answer };
+        let ledger = scheduler.ask("reachability", &never, stages)?;
 
         let mut evidence = Evidence::new(&never);
         let found = violations(&never, &ledger.evidence);
         if let Some(violation) = found.iter().find(|violation| violation.required.name == name) {
             let trace = violation.counterexample.run.trace.clone().map(Box::new);
-            let mut how = violation.counterexample.source.to_string();
-            if never.group != asked.group {
-                how += &format!(", with n = {} and f = {}", never.group.n, never.group.f);
-            }
+            let how = violation.counterexample.source.to_string();
             evidence.notes.push(Note::Reached { name, how, trace });
         } else {
             evidence.misses_reachable_state = true;
             evidence.notes.push(Note::Unreached { name, is_proved: ledger.is_proved() });
         }
         scheduler.accept(evidence);
+    }
+    Ok(())
+}
+
+/// Makes runs without faults, and random runs, of a group that only a theorem can take.
+fn runs_of_large_group(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    // After each of n boots, a predicate is evaluated for n processes, and may read n states.
+    let work_of_boots = Work::STEP.times(u64::from(asked.group.n).pow(3));
+    if work_of_boots > stalls::CALM_WORK {
+        return Ok(());
+    }
+
+    // If all propose, they may interrupt each other for more events than a run can have.
+    let unlimited = for_random_runs(asked)?;
+    let mut jobs = Vec::new();
+    if asked.network.is_some() {
+        let mut question = unlimited.question.clone();
+        question.subject.inputs = inputs_of_proposers(&unlimited, Some(1))?;
+        jobs.push((unlimited.with(question)?, Engine::Calm));
+    }
+    jobs.push((unlimited, Engine::Sample));
+
+    for (experiment, engine) in jobs {
+        let runs = scheduler.attempt("real runs", &experiment, engine, Some(stalls::CALM_WORK))?;
+
+        // These runs keep to no bounds, so one counts only if it happens to stay within them.
+        let is_reached = runs.counterexamples().any(|(_, found)| is_in_scope(asked, found));
+        if is_reached || runs.stopped.is_some() && !runs.is_violated() {
+            scheduler.accept(runs);
+            break;
+        }
     }
     Ok(())
 }

@@ -120,7 +120,10 @@ fn answer(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     match asked.task {
         Task::Run => scheduler.run("run", asked, Engine::Run, None),
         Task::Sweep => scheduler.run("sweep", asked, Engine::Sweep, None),
-        Task::Guided(_) => only_guided(scheduler, asked),
+        Task::Guided(_) => {
+            only_guided(scheduler, asked)?;
+            follow_up::reachability(scheduler, asked, answer)
+        }
         _ if is_library && asked.is_bounded() => {
             breadth_first::whole(scheduler, &bounds::with_defaults(asked)?)
         }
@@ -170,13 +173,6 @@ fn search(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Experi
         return Ok(None);
     }
     if scheduler.ledger.is_proved() {
-        return Ok(None);
-    }
-
-    // Not even the usual group has exercised the theorem, so a larger one is not worth a search.
-    let is_idle = scheduler.ledger.has_vacuous_theorem() && !scheduler.ledger.has_theorem();
-    if is_idle && asked.is_larger_than_usual() && !asked.is_bounded() {
-        guided::sample(scheduler, asked)?;
         return Ok(None);
     }
 
