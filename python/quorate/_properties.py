@@ -99,9 +99,10 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
     subject.coverage.refuse_always_true(predicates, in_handlers=not subject.is_graded)
 
     names = {cls: _names_of_methods(cls, subject) for cls in subject.classes}
-    properties = [
-        Property(subject, drivers, name, by_role, names) for name, by_role in methods.items()
-    ]
+    properties = []
+    for name, by_role in methods.items():
+        for suffix, functions in _separate_claims(name, by_role):
+            properties.append(Property(subject, drivers, name, functions, names, suffix))
     counts = collections.Counter(stated.name for stated in properties)
     for stated in properties:
         if counts[stated.name] > 1:
@@ -116,6 +117,24 @@ def read_properties(subject: Declaration, drivers: Drivers, given: type | None) 
     subject.coverage.add_uncalled(lookalikes)
     subject.coverage.watch_exceptions(predicates)
     return properties
+
+
+def _separate_claims(
+    name: str, functions: dict[RoleClass, Any]
+) -> list[tuple[str, dict[RoleClass, Any]]]:
+    """Divides the methods of one name into properties, each with a suffix for its name.
+
+    An invariant must hold for all its processes anyway. But one process is enough for a reachable
+    state, so the method of one class must not answer for that of another.
+    """
+    if not name.startswith("reachable"):
+        return [("", functions)]
+
+    by_function: dict[Any, dict[RoleClass, Any]] = {}
+    for role, function in functions.items():
+        by_function.setdefault(function, {})[role] = function
+    first, *others = by_function.values()
+    return [("", first), *((f"_of_{next(iter(shared)).name}", shared) for shared in others)]
 
 
 def _names_of_methods(cls: type, subject: Declaration) -> set[str]:
@@ -286,6 +305,7 @@ class Property:
         method: str,
         functions: dict[RoleClass, Any],
         names_of_methods: dict[type, set[str]],
+        suffix: str,
     ) -> None:
         self._subject = subject
         self._drivers = drivers
@@ -298,7 +318,7 @@ class Property:
         self.kind = matched[1] or method
         self.place = head(first)
         #: Its name and its description in a verdict.
-        self.name = self._requirement_name((matched[2] or method).replace("_", "-"))
+        self.name = self._requirement_name(((matched[2] or method) + suffix).replace("_", "-"))
         self.text = self._description(first)
 
         #: The names of the parameters of each function.

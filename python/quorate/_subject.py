@@ -45,7 +45,7 @@ from ._replay import Histories
 from ._roles import RoleClass
 from ._source import forget_files, hash_of_files
 from ._tested_fields import TestedFields
-from ._words import words_of
+from ._words import names_of_subclasses, words_of
 
 #: The largest value of a bound of a replay.
 REPLAY_BOUND_MAX = 1000
@@ -157,6 +157,7 @@ class Subject(Declaration):
         self.lacks_source = self.inspection.sources.has_gap()
         self.code_points = self.coverage.points
         self.words = words_of(self.inspection)
+        self.names_of_subclasses = names_of_subclasses
         self.assigned_words = assigned_words_of(self.inspection)
 
         # A class may state all that it requires by assertions in its handlers.
@@ -215,6 +216,7 @@ class Subject(Declaration):
     def note_conditions(self, required: list[str]) -> None:
         """Learns which attributes the conditions of a question test. `class.rs` calls it."""
         self.tested_fields = TestedFields(required)
+        self.tested_fields.note_properties((self.members, *self.roles))
         self.tested_fields.note_deletions((self.members, *self.roles), self.inspection)
 
     def limits_of_replay(self) -> tuple[str | None, str | None]:

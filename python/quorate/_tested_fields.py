@@ -6,6 +6,7 @@ stays in the class, and one that replayed code holds only between two turns of i
 
 from __future__ import annotations
 
+import functools
 import inspect
 import re
 from collections.abc import Iterable
@@ -21,7 +22,7 @@ class TestedFields:
 
     def __init__(self, required: Iterable[str] = ()) -> None:
         conditions = " ".join(name for name in required if name.startswith("never "))
-        self.names = set(re.findall(r"(?:\bnever|\band|\bthen|:) *(\w+)[. ]", conditions))
+        self.names = set(re.findall(r"(?:\bnever|\band|\bthen|:)\s*(\w+)[. ]", conditions))
         #: Says which value a condition has not seen, and what to do.
         self._unseen: str | None = None
 
@@ -32,6 +33,15 @@ class TestedFields:
             if _is_class_data(role, name) and not is_own:
                 problem = f"A condition cannot see the first value of {role.cls.__name__}.{name}."
                 self._unseen = f"{problem} Assign it to self.{name} in start."
+
+    def note_properties(self, roles: Iterable[RoleClass]) -> None:
+        """Looks for a property, whose name may pass for the attribute of another role."""
+        for role in roles:
+            for name in self.names:
+                member = inspect.getattr_static(role.cls, name, None)
+                if isinstance(member, property | functools.cached_property):
+                    problem = f"A condition cannot see the property {role.cls.__name__}.{name}."
+                    self._unseen = f"{problem} Write it as an invariant, which can."
 
     def note_deletions(self, roles: Iterable[RoleClass], inspection: Inspection) -> None:
         """Looks for a `del` after which a process has an attribute only from its class."""

@@ -53,3 +53,23 @@ def words_of(inspection: Inspection) -> list[str]:
     # No attribute ever holds a docstring, whose prose may have just the word that was meant.
     texts -= {function.__doc__ for function in inspection.functions}
     return sorted({word for text in texts for word in re.findall(r"\w+", text)})
+
+
+def names_of_subclasses(name: str) -> list[str]:
+    """Returns the names of the classes that are called `name`, and of all derived from those."""
+    found = set()
+    visited = set()
+    pending: list[tuple[type, bool]] = [(object, False)]
+    while pending:
+        cls, is_derived = pending.pop()
+        # A metaclass may override the name, the equality and the subclasses of its classes.
+        if (id(cls), is_derived) in visited:
+            continue
+        visited.add((id(cls), is_derived))
+
+        own_name = vars(type)["__name__"].__get__(cls)
+        if is_derived := is_derived or own_name == name:
+            found.add(own_name)
+        subclasses: list[type] = type.__subclasses__(cls)
+        pending += [(subclass, is_derived) for subclass in subclasses]
+    return sorted(found)

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate::CatalogueEntry;
-use quorate::internal::{CALLS_FAIL, Databases, OwnBounds, REPEAT_REQUESTS};
+use quorate::internal::{CALLS_FAIL, Databases, OwnBounds, REPEAT_REQUESTS, Subclasses};
 use quorate::kernel::{Group, Problem, Requirement, Setup, Value};
 use quorate::problems::{
     AtomicCommitment, Consensus, CoordinatedAttack, FailureDetection, Generals,
@@ -166,6 +166,7 @@ pub(crate) fn entry(
     let anonymous: Option<Py<PyAny>> = subject.getattr("anonymous")?.extract()?;
     let bounds_met = subject.getattr("bounds_met")?.unbind();
     let sqlite_roles = subject.getattr("sqlite_roles")?.unbind();
+    let subclasses = subject.getattr("names_of_subclasses")?.unbind();
     let declaration: Arc<Declaration> = Arc::new(subject.extract()?);
     let subject = Subject { session: Arc::clone(session), declaration: Arc::clone(&declaration) };
 
@@ -211,6 +212,10 @@ pub(crate) fn entry(
     entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.words = Some(declaration.words.iter().cloned().collect());
     entry.assigned_words = declaration.assigned_words.iter().cloned().collect();
+    entry.subclasses = Some(Subclasses(Arc::new(move |name| {
+        let names = Python::attach(|py| subclasses.call1(py, (name,))?.extract(py));
+        names.expect("`names_of_subclasses` runs no code of the user")
+    })));
     entry.capabilities.declares_faults = declaration.declares_faults;
     // A test of an assignment is about one system, whatever the solution lists.
     entry.capabilities.lists_settings_to_check = !declaration.is_graded;

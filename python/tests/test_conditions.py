@@ -98,7 +98,12 @@ def test_equality_in_a_condition_is_that_of_python(half):
             # An object is not told from the tuple of its fields, which a named tuple equals.
             assert "Vote" in repr(held) + repr(other) and held != other
             continue
-        assert outcome == ("violated" if held == other else "proved"), (held, other)
+        # Who compares a text with a number has probably forgotten the quotes, or added them.
+        is_numeric = [isinstance(leaf, int | float) for leaf in (held, other)]
+        if str in (type(held), type(other)) and any(is_numeric):
+            assert outcome == "inconclusive", (held, other)
+        else:
+            assert outcome == ("violated" if held == other else "proved"), (held, other)
 
 
 @pytest.mark.parametrize(

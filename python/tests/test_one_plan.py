@@ -271,7 +271,6 @@ REPORTED = [
     ("short_timeout.py --require termination", 12, ["the run repeats"]),
     ("short_timeout.py", 0, ["^proved for all n", "Termination is not promised, and is violated"]),
     ("short_timeout.py --all-sizes --require termination", 12, ["faults      none"]),
-    ("never_decides.py -n 12 -f 2", 20, ["^not-tested: agreement"]),
     ("never_decides.py --all-sizes", 20, ["^not-tested: agreement"]),
     ("reachable_dropped.py --all-sizes", 20, ["not reached: decision"]),
     ("own_invariant.py --all-sizes --expect holds", 1, ["^violated: one-value"]),
@@ -577,15 +576,17 @@ def test_random_runs_of_a_large_group_have_equal_inputs_too():
 def test_a_large_group_with_a_theorem_has_its_reachable_states(write):
     predicate = "    def reachable_vote(self):\n        return self.accepted is not None\n\n"
     file = changed_paxos(write, ("    def on_message(", predicate + "    def on_message("))
-    done = quorate("check", file, "-n", 101, "-v")
-    assert done.returncode == 0 and "with n = 3 and f = 1" in done.stdout, done.stdout
+    done = quorate("check", file, "-n", 65, "-v")
+    assert done.returncode == 0 and "reached: vote" in done.stdout, done.stdout
 
 
-@pytest.mark.full_size
-def test_a_state_that_only_the_usual_group_reaches_is_not_reached_in_a_small_one(write):
+@pytest.mark.parametrize(
+    "n", [*(pytest.param(n, marks=pytest.mark.full_size) for n in (4, 21, 101)), 1000]
+)
+def test_a_state_that_only_the_usual_group_reaches_is_not_reached_in_another(n, write):
     predicate = "    def reachable_three(self):\n        return self.phase == 2 and self.n == 3\n\n"
     file = changed_paxos(write, ("    def on_message(", predicate + "    def on_message("))
-    done = quorate("check", file, "-n", 4)
+    done = quorate("check", file, "-n", n)
     assert done.returncode == 20 and "reached: three" in done.stdout, done.stdout
 
 
@@ -653,6 +654,39 @@ def test_a_large_group_gets_the_time_for_a_turn_of_each_process():
 @pytest.mark.full_size
 def test_a_group_with_too_many_inputs_for_a_search_is_tested():
     assert ask("p01_nack.py", "-n", 21).statuses["agreement"] == "no-violation"
+
+
+@pytest.mark.full_size
+@pytest.mark.parametrize(
+    ("question", "engine"),
+    [
+        ("never_decides.py -n 12 -f 2", "search by ballots"),
+        ("p01_nack.py -n 12 -f 2", "search by ballots"),
+        ("raft-core -n 11", "breadth-first search"),
+    ],
+)
+def test_a_large_group_is_searched_until_the_work_ends(question, engine):
+    done = quorate("check", *question.split(), "-v")
+    assert engine in done.stdout.partition("Jobs, with their work")[2], done.stdout
+    assert "cut short" not in done.stdout
+
+
+@pytest.mark.full_size
+def test_symmetry_that_is_too_costly_to_test_is_given_up():
+    class Shuffle(q.Protocol, n=12, f=0):
+        def start(self):
+            self.order = []
+
+        def on_input(self):
+            self.broadcast("hello")
+
+        def on_message(self, sender, message):
+            self.order.append(sender)
+
+        def invariant_short(self):
+            assert len(self.order) < 9
+
+    assert q.check(Shuffle).outcome == "violated"
 
 
 def test_a_word_of_a_docstring_is_no_value(write):
@@ -783,11 +817,97 @@ class Node(q.Protocol, n=2, f=0):
         ("level = 3", 10, "this can happen"),
         ("pending has p1", 20, "unclear"),
         ("cursor = 1.0", 2, "after `del`"),
+        ("pending = {} and \n  level = 2", 2, "between two turns"),
     ],
 )
 def test_a_condition_that_has_missed_a_value_is_not_proved(condition, code, reason, write):
     done = quorate("check", write(REPLAYED), "--require", f"never {condition}")
     assert done.returncode == code and reason in done.stdout + done.stderr, done.stdout
+
+
+WORKERS = """
+from dataclasses import dataclass
+
+@dataclass
+class Failed:
+    reason: str
+
+class TimedOut(Failed):
+    pass
+
+class Lock(q.Service):
+    state, grants, busy = 0, 0, False
+
+    def acquire(self):
+        self.state, self.grants, self.busy = 1, self.grants + 1, self.grants < 0
+
+class Worker(q.Protocol):
+    problem = None
+    lock = q.role(Lock)
+    state, code, outcome, error = 0, "", None, None
+
+    def start(self):
+        self.log, self.leader = [], self.me
+
+    async def on_input(self):
+        self.code, self.error = str(self.me + 200), ConnectionResetError()
+        await self.lock.acquire()
+        self.state, self.outcome, self.log = 2, TimedOut("slow"), ["abort", f"by {self.me}"]
+
+    @property
+    def busy(self):
+        return self.state == 2
+
+    def invariant(self):
+        return self.state < 3
+"""
+
+
+@pytest.mark.parametrize(
+    ("condition", "code", "reason"),
+    [
+        ("outcome = Failed", 10, "this can happen"),
+        ("error = OSError", 10, "this can happen"),
+        ("code = str", 2, "may or may not mean"),
+        ("log has abort", 10, "this can happen"),
+        ("log has p1", 20, "unclear"),
+        ("p0: busy = True", 2, "the property Worker.busy"),
+        ("p0: grants > 0", 20, "has the attributes"),
+        ("outcome = None then grants = 1", 20, "has the attributes"),
+        ("code = 200", 20, "another type"),
+        ("leader != me", 2, "no such word"),
+    ],
+)
+def test_a_condition_is_read_as_its_author_means_it(condition, code, reason, write):
+    options = ["-n", 2, "-f", 0, "--values", "commit,abort", "--require", f"never {condition}"]
+    done = quorate("check", write(WORKERS), *options)
+    assert done.returncode == code and reason in done.stdout + done.stderr, done.stdout
+
+
+def test_a_condition_on_the_process_of_a_role_fixes_the_group(write):
+    done = quorate("check", write(WORKERS), "--require", "never p3: state = 2")
+    assert done.returncode == 0, done.stdout
+
+
+def test_a_reachable_state_of_one_class_does_not_answer_for_another(write):
+    done = "    def reachable_done(self):\n        return self.state == 2\n\n"
+    text = WORKERS.replace("    def acquire", done + "    def acquire")
+    done = quorate("check", write(text.replace("    @property", done + "    @property")), "-n", 2)
+    assert done.returncode == 20 and "no run reaches: done-of-lock" in done.stdout, done.stdout
+
+
+@pytest.mark.parametrize(("state", "code"), [(2, 0), (3, 20)])
+def test_guided_runs_must_reach_the_reachable_states(state, code, write):
+    text = f"{WORKERS}\n    def reachable_done(self):\n        return self.state == {state}\n"
+    done = quorate("check", write(text), "-n", 2, "--guided", 1)
+    assert done.returncode == code, done.stdout
+
+
+@pytest.mark.parametrize(("required", "code"), [("never state = 2", 1), ("no-exception", 0)])
+def test_an_exception_is_not_the_violation_that_was_expected(required, code, write):
+    file = write(WORKERS.replace("str(self.me + 200)", "self.log[0]"))
+    done = quorate("check", file, "--require", required, "--expect", "violated")
+    assert done.returncode == code, done.stdout
 
 
 def test_a_refusal_comes_before_any_search():

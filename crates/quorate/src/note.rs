@@ -344,6 +344,8 @@ pub enum Note {
     UnassignedWord { word: String, field: &'static str },
     #[display("The condition compares {_0} with data of another type than it has in any run.")]
     OtherForm(&'static str),
+    #[display("No process that the condition is about has the attributes of `{_0}`.")]
+    NoHolder(&'static str),
     #[display(
         "In one run {_0} was {_1}, and it is unclear whether your condition is meant to match that \
         value. To match it, write {_0} = {_1}."
@@ -715,6 +717,7 @@ impl Note {
                 | Self::UnknownWord { .. }
                 | Self::UnassignedWord { .. }
                 | Self::OtherForm(_)
+                | Self::NoHolder(_)
                 | Self::SilentTraitors(_)
                 | Self::NothingFails
                 | Self::WorstNotSearched

@@ -26,6 +26,6 @@ pub use configured_protocol::ConfiguredProtocol;
 pub use proposal_workload::{ProposalSource, ProposalWorkload, requests};
 pub use registry::{
     Catalogue, CatalogueEntry, CodePoint, ConfigureFn, Databases, OwnBounds, ProtocolFactories,
-    RunnerFactory,
+    RunnerFactory, Subclasses,
 };
 pub use rounds::{ConfiguredRounds, run};

@@ -73,6 +73,8 @@ pub struct CatalogueEntry {
     pub words: Option<Arc<[String]>>,
     /// The words that its code can assign to a field, for each field that gets only constants.
     pub assigned_words: Arc<[(String, Vec<String>)]>,
+    /// The hierarchy of its classes, if its language has inheritance.
+    pub subclasses: Option<Subclasses>,
     /// The SQL databases that its runs use, if they may use any.
     pub databases: Option<Databases>,
     /// For a protocol whose own code bounds its runs: which of those bounds the runs have met.
@@ -89,6 +91,18 @@ pub struct OwnBounds(pub Arc<dyn Fn() -> Vec<String> + Send + Sync>);
 impl std::fmt::Debug for OwnBounds {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         out.write_str("OwnBounds")
+    }
+}
+
+/// A function that returns the names of the classes of some name, and of all derived from those.
+#[derive(Clone)]
+pub struct Subclasses(pub Arc<SubclassesFn>);
+
+type SubclassesFn = dyn Fn(&str) -> Vec<String> + Send + Sync;
+
+impl std::fmt::Debug for Subclasses {
+    fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        out.write_str("Subclasses")
     }
 }
 
@@ -198,6 +212,7 @@ impl CatalogueEntry {
             guarantees: Arc::default(),
             words: None,
             assigned_words: Arc::default(),
+            subclasses: None,
             databases: None,
             own_bounds: None,
             capabilities: Capabilities::USER,

@@ -19,6 +19,7 @@ use quorate::question::{Expect, Keyword as _};
 use quorate::verdict::{Line, Note, Topic};
 use quorate::{Fault, Method, Outcome, ProcessSummary, Question, Run, Verdict};
 use quorate_diagram::{ShownPredicate, TextOptions};
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Process, RequirementClass};
 use quorate_terminal::command_error::exit;
 use quorate_terminal::file_io::write;
@@ -330,8 +331,13 @@ fn is_of_library(verdict: &Verdict) -> bool {
 pub fn exit_code(verdict: &Verdict) -> u8 {
     let expected = verdict.asked.question.labels.expect;
     if let Some(violation) = verdict.violation() {
+        // Whoever expects a named requirement to be violated is not answered by an exception.
+        let named = &verdict.asked.question.subject.require;
+        let is_other = |name: &&str| is_no_panic(name) && !named.iter().any(|known| known == name);
+        let is_unasked = !named.is_empty() && verdict.violated().iter().all(is_other);
+
         return match (expected, violation.required.class) {
-            (Some(Expect::Violated), _) => exit::AS_EXPECTED,
+            (Some(Expect::Violated), _) if !is_unasked => exit::AS_EXPECTED,
             (Some(_), _) => exit::NOT_AS_EXPECTED,
             (None, RequirementClass::Safety) => exit::SAFETY,
             (None, RequirementClass::Validity) => exit::VALIDITY,

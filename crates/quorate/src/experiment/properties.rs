@@ -70,6 +70,9 @@ impl Experiment {
 
         let names = (self.everyone().n, &self.names.values[..]);
         let condition = Arc::new(Condition::read(name, self, names, &self.initial_fields()?)?);
+        if self.task.is_check() {
+            condition.check_inequalities(self)?;
+        }
         self.conditions.push(Arc::clone(&condition));
         Ok(condition)
     }

@@ -44,6 +44,11 @@ impl Experiment {
             return false;
         }
 
+        // The processes of roles come after the group, so another n would give them other numbers.
+        if self.conditions.iter().any(|condition| condition.names_process_from(self.group.n)) {
+            return false;
+        }
+
         let mut harmless = GENERAL_KEYS.to_vec();
         if !is_derived {
             harmless.extend(self.keys_with_default_values());

@@ -402,6 +402,7 @@ impl Report {
                         Note::UnassignedWord { word, field }
                     }
                     ImpossibleOperand::OtherForm(field) => Note::OtherForm(field),
+                    ImpossibleOperand::NoHolder(clause) => Note::NoHolder(clause),
                 }));
             }
             let unmatched = condition.unmatched();

@@ -228,7 +228,11 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
         Term::Node(Node { name: "Fraction" | "int", .. }) if number(word).is_some() => {
             Match::Unclear
         }
-        Term::Node(node) => (node.name == word).into(),
+        Term::Node(node) => words.is_subclass(node.name, word).into(),
+        // The name of a built-in class may also be a text, as in `operation = set`.
+        _ if built_in_class(content) == Some(word) && *content != Term::Text(word.into()) => {
+            Match::Unclear
+        }
         // Python has no literal p1 or true, so their author may have meant the text.
         Term::Text(text) if **text == *word => {
             if read_id(word).is_ok() || matches!(word, "true" | "false") {
@@ -245,6 +249,40 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
             (operand.and_then(|operand| compare(content, &operand)) == Some(Ordering::Equal)).into()
         }
     }
+}
+
+/// Returns the name of Python's own class of a content.
+fn built_in_class(content: &Term) -> Option<&'static str> {
+    Some(match content {
+        Term::Bool(_) => "bool",
+        Term::Int(_) => "int",
+        Term::Float(_) => "float",
+        Term::Text(_) => "str",
+        Term::Tuple(_) => "tuple",
+        Term::List(_) => "list",
+        Term::Set(_) => "set",
+        Term::Map(_) => "dict",
+        _ => return None,
+    })
+}
+
+/// Returns whether `content` has the value or process `wanted`, which the user calls `name`.
+pub(super) fn has(content: &Term, wanted: &Term, name: &str) -> Match {
+    // As for `=`, a word is also the text, and a number or a process is not.
+    let is_text = |term: &Term| matches!(term, Term::Text(text) if **text == *name);
+    if content.any(&|term| term == wanted) || number(name).is_none() && content.any(&is_text) {
+        return Match::Yes;
+    }
+
+    // Python loses the type of a value in arithmetic and in formatting.
+    let may_be_meant = |term: &Term| match term {
+        Term::Text(text) => {
+            is_text(term)
+                || text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == name)
+        }
+        _ => compare(term, wanted) == Some(Ordering::Equal),
+    };
+    Match::from(content.any(&may_be_meant) || has_hidden_object(content)).min(Match::Unclear)
 }
 
 /// Returns true if a content has an object of replayed code, of which a state keeps only the class.
@@ -280,7 +318,7 @@ fn ballot_equals(word: &str, (round, proposer): (i128, u16), n: u16) -> Match {
 
 /// Returns whether some content of the same type as `content` could equal `literal`, as no set
 /// equals a word. Returns `None` if that says nothing, because either may stand for "nothing yet".
-pub(super) fn has_form_of(literal: &Literal, content: &Term) -> Option<bool> {
+pub(super) fn has_form_of(literal: &Literal, content: &Term, words: &Vocabulary) -> Option<bool> {
     let is_container =
         matches!(content, Term::Tuple(_) | Term::List(_) | Term::Set(_) | Term::Map(_));
     Some(match (&literal.syntax, content) {
@@ -290,7 +328,14 @@ pub(super) fn has_form_of(literal: &Literal, content: &Term) -> Option<bool> {
             ballot_parts(content).is_some()
         }
         (Syntax::Call(..), _) | (_, Term::Node(_)) => true,
-        (Syntax::Bare | Syntax::Quoted(_), _) => !is_container,
+        (Syntax::Bare | Syntax::Quoted(_), _) if is_container => false,
+        // No text equals a number, although "200" and 200 look alike.
+        (Syntax::Quoted(_), _) => matches!(content, Term::Text(_) | Term::Value(_)),
+        (Syntax::Bare, Term::Text(_)) => number(literal.source).is_none(),
+        (Syntax::Bare, _) => {
+            let source = literal.source;
+            number(source).is_some() || words.named_value(source).is_some() || source.contains('.')
+        }
         (Syntax::Tuple(_), _) => matches!(content, Term::Tuple(_)),
         (Syntax::List(_), _) => matches!(content, Term::List(_)),
         (Syntax::Set(_) | Syntax::Map(_), _) => matches!(content, Term::Set(_) | Term::Map(_)),

@@ -58,8 +58,8 @@ enum Test {
     EqualsDynamic(Literal),
     /// The content is a number that stands in one of these orders to this bound.
     Compares(&'static [Ordering], Term),
-    /// The content has this value or process anywhere within it.
-    Has(Term),
+    /// The content has this value or process, which is written so, anywhere within it.
+    Has(Term, String),
 }
 
 impl FieldTest {
@@ -115,6 +115,11 @@ impl FieldTest {
         }
     }
 
+    /// Returns true if the operand is a text in quotes.
+    pub(super) fn is_quoted(&self) -> bool {
+        matches!(self.test, Test::EqualsDynamic(Literal { syntax: Syntax::Quoted(_), .. }))
+    }
+
     /// Returns the text or the whole number with which a whole dynamic field is compared. Only an
     /// assignment can make such a test true, and no change within a container.
     pub(super) fn constant(&self, words: &Vocabulary) -> Option<String> {
@@ -135,9 +140,9 @@ impl FieldTest {
 
     /// Returns whether the content of a dynamic field has the form of the operand, if that can be
     /// told.
-    pub(super) fn has_form_of(&self, content: &Term) -> Option<bool> {
+    pub(super) fn has_form_of(&self, content: &Term, words: &Vocabulary) -> Option<bool> {
         let Test::EqualsDynamic(literal) = &self.test else { return None };
-        dynamic::has_form_of(literal, self.part(content).ok()??)
+        dynamic::has_form_of(literal, self.part(content).ok()??, words)
     }
 
     /// Refuses a test that does not fit what a Python attribute holds at the start. An order or
@@ -200,19 +205,8 @@ impl FieldTest {
             (Test::Compares(..), Term::Value(_)) if !words.are_values_numbers() => Match::Unclear,
             (Test::Compares(orders, bound), part) => dynamic::compare(part, bound)
                 .map_or(Match::Unclear, |order| orders.contains(&order).into()),
-            (Test::Has(wanted), part) => {
-                // Python loses the type of a value in arithmetic, so any equal number may be one.
-                let is_equal = |term: &Term| dynamic::compare(term, wanted) == Some(Equal);
-                if part.any(&|term| term == wanted) {
-                    Match::Yes
-                } else if self.is_dynamic
-                    && (part.any(&is_equal) || dynamic::has_hidden_object(part))
-                {
-                    Match::Unclear
-                } else {
-                    Match::No
-                }
-            }
+            (Test::Has(wanted, name), part) if self.is_dynamic => dynamic::has(part, wanted, name),
+            (Test::Has(wanted, _), part) => part.any(&|term| term == wanted).into(),
         })
     }
 }
@@ -290,7 +284,9 @@ fn has(literal: &Literal, ty: DataType, words: &Vocabulary) -> Result<Test, Stri
         let kind = if matches!(wanted, Term::Value(_)) { "values" } else { "processes" };
         return Err(format!("its type holds no {kind}, so compare it with = or >"));
     }
-    Ok(Test::Has(wanted))
+
+    let name = if let Syntax::Quoted(text) = &literal.syntax { text } else { literal.source };
+    Ok(Test::Has(wanted, name.into()))
 }
 
 /// Reads the operand of `<` or `>`. Extends `path` to the number within a struct of one field.

@@ -25,9 +25,9 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use quorate_catalogue::CatalogueEntry;
+use quorate_catalogue::{CatalogueEntry, Subclasses};
 use quorate_kernel::any::{Facts, FieldLookup, Truth};
-use quorate_kernel::{Form, Process, Style};
+use quorate_kernel::{Form, Process, ProcessSet, Style};
 use quorate_trace::text::{hint, split_outside};
 
 use self::dynamic::Match;
@@ -76,6 +76,8 @@ pub(crate) enum ImpossibleOperand {
     UnassignedWord { word: String, field: &'static str },
     /// This field has had only data of other forms.
     OtherForm(&'static str),
+    /// The processes that this clause is about do not have its fields.
+    NoHolder(&'static str),
 }
 
 /// A clause is a list of atoms that become true one after the other at one process.
@@ -105,6 +107,8 @@ enum Atom {
         /// Whether the field has had the form of the operand, and whether it has had another.
         has_fitted: AtomicBool,
         has_misfitted: AtomicBool,
+        /// The processes that have had the field. Those of another role may lack it.
+        holders: Mutex<ProcessSet>,
     },
 }
 
@@ -118,7 +122,12 @@ impl Condition {
         fields: &InitialFields,
     ) -> Result<Self> {
         let name: &'static str = name.to_owned().leak();
-        let words = Vocabulary { n, values: values.to_vec() };
+        let mut words = Vocabulary { n, values: values.to_vec(), classes: Vec::new() };
+        if let Some(Subclasses(subclasses)) = &protocol.subclasses {
+            let named = name.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
+            let named = BTreeSet::from_iter(named.filter(|word| !word.is_empty()));
+            words.classes.extend(named.into_iter().map(|word| (word.into(), subclasses(word))));
+        }
 
         let mut clauses = Vec::new();
         let mut atoms = Vec::new();
@@ -146,6 +155,39 @@ impl Condition {
         Ok(Self { name, clauses, atoms, words, ambiguous: OnceLock::new() })
     }
 
+    /// Refuses `!=` with a word that the code lacks. Everything differs from a misspelt word, so
+    /// the first state would be a counterexample.
+    pub(super) fn check_inequalities(&self, protocol: &CatalogueEntry) -> Result<()> {
+        let Some(known) = &protocol.words else { return Ok(()) };
+        for atom in &self.atoms {
+            if let Atom::Field { test, .. } = atom
+                && test.is_negated
+                && !test.is_quoted()
+                && let Some(word) = self.unknown_word(test, known)
+            {
+                let mut near = hint(&word, known.iter().map(String::as_str));
+                if near.is_empty() {
+                    near = ": put a text that is computed in quotes".into();
+                }
+                refuse!("require" => "the condition names {word}, but the code has no such \
+                    word{near}");
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns a word of a test's operand that is neither `known` nor a base of a known class.
+    fn unknown_word(&self, test: &FieldTest, known: &[String]) -> Option<String> {
+        let is_known = |word: &str| known.iter().any(|name| self.words.is_subclass(name, word));
+        test.named_words(&self.words).into_iter().find(|word| !is_known(word))
+    }
+
+    /// Returns true if it names a process with at least this number.
+    pub(super) fn names_process_from(&self, first: u16) -> bool {
+        let mut words = self.name.split(|letter: char| !letter.is_alphanumeric());
+        words.any(|word| word.starts_with('p') && read_id(word).is_ok_and(|id| id >= first))
+    }
+
     /// Returns each field that has never passed its test, with some of the contents that it had.
     /// The operand of that test may be misspelt.
     pub(crate) fn unmatched(&self) -> impl Iterator<Item = (&'static str, BTreeSet<String>)> {
@@ -162,23 +204,22 @@ impl Condition {
         protocol: &CatalogueEntry,
     ) -> Option<ImpossibleOperand> {
         let known = protocol.words.as_ref()?;
+        if let Some(clause) = self.clauses.iter().find(|clause| !self.has_holders(clause)) {
+            return Some(ImpossibleOperand::NoHolder(clause.text));
+        }
+
         for atom in &self.atoms {
-            let Atom::Field { test, contents_seen, has_fitted, has_misfitted } = atom else {
+            let Atom::Field { test, contents_seen, has_fitted, has_misfitted, .. } = atom else {
                 continue;
             };
             if contents_seen.lock().unwrap_or_else(PoisonError::into_inner).is_none() {
                 continue;
             }
 
-            let mut named = test.named_words(&self.words).into_iter();
-            if let Some(word) = named.find(|word| !known.contains(word)) {
+            if let Some(word) = self.unknown_word(test, known) {
                 let near = hint(&word, known.iter().map(String::as_str));
                 let hint = if near.is_empty() { ".".into() } else { near };
                 return Some(ImpossibleOperand::UnknownWord { word, hint });
-            }
-
-            if has_misfitted.load(Relaxed) && !has_fitted.load(Relaxed) {
-                return Some(ImpossibleOperand::OtherForm(test.field));
             }
 
             let mut assigned = protocol.assigned_words.iter();
@@ -188,22 +229,43 @@ impl Condition {
             {
                 return Some(ImpossibleOperand::UnassignedWord { word, field: test.field });
             }
+
+            if has_misfitted.load(Relaxed) && !has_fitted.load(Relaxed) {
+                return Some(ImpossibleOperand::OtherForm(test.field));
+            }
         }
         None
     }
 
+    /// Returns false if runs have shown the fields of a clause, but not all at a process that the
+    /// clause is about.
+    fn has_holders(&self, clause: &Clause) -> bool {
+        let mut sets = Vec::new();
+        for atom in &self.atoms[clause.atoms.clone()] {
+            if let Atom::Field { holders, .. } = atom {
+                sets.push(holders.lock().unwrap_or_else(PoisonError::into_inner).clone());
+            }
+        }
+
+        let has_all = |process: Process| sets.iter().all(|set| set.contains(process));
+        let is_held = match clause.who {
+            Who::Named(process) => has_all(process),
+            Who::AtLeast(_) => (0..self.words.n).map(Process).any(has_all),
+        };
+        is_held || sets.iter().all(ProcessSet::is_empty)
+    }
+
     /// Returns true if an atom is clearly true after a step in which `rules` have fired. Also
     /// records what the step shows about a test: an ambiguity, or a content that does not match.
-    fn is_true(&self, atom: &Atom, rules: u64, field: FieldLookup<'_>) -> bool {
-        let (test, contents_seen, has_fitted, has_misfitted) = match atom {
-            Atom::Rule(bit) => return rules & bit != 0,
-            Atom::Field { test, contents_seen, has_fitted, has_misfitted } => {
-                (test, contents_seen, has_fitted, has_misfitted)
-            }
+    fn is_true(&self, atom: &Atom, who: Process, rules: u64, field: FieldLookup<'_>) -> bool {
+        let Atom::Field { test, contents_seen, has_fitted, has_misfitted, holders } = atom else {
+            return matches!(atom, Atom::Rule(bit) if rules & bit != 0);
         };
         let Some(content) = field(test.field, Form::Exact) else { return false };
+        holders.lock().unwrap_or_else(PoisonError::into_inner).insert(who);
+
         let result = test.apply(&content, &self.words);
-        if let Some(fits) = test.has_form_of(&content) {
+        if let Some(fits) = test.has_form_of(&content, &self.words) {
             (if fits { has_fitted } else { has_misfitted }).store(true, Relaxed);
         }
 
@@ -277,6 +339,7 @@ impl Atom {
             contents_seen: Mutex::new(Some(BTreeSet::new())),
             has_fitted: false.into(),
             has_misfitted: false.into(),
+            holders: Mutex::default(),
         })
     }
 }
@@ -297,10 +360,10 @@ impl Facts for Condition {
         rules
     }
 
-    fn of(&self, _: Process, rules: u64, field: FieldLookup<'_>) -> u64 {
+    fn of(&self, who: Process, rules: u64, field: FieldLookup<'_>) -> u64 {
         let mut facts = 0;
         for (index, atom) in self.atoms.iter().enumerate().rev() {
-            if self.is_true(atom, rules, field) {
+            if self.is_true(atom, who, rules, field) {
                 facts |= 1 << index;
             }
         }

@@ -21,9 +21,17 @@ pub(super) struct Vocabulary {
     pub(super) n: u16,
     /// The name of each value.
     pub(super) values: Vec<String>,
+    /// For each word of a condition, the classes of that name and all derived from those.
+    pub(super) classes: Vec<(String, Vec<String>)>,
 }
 
 impl Vocabulary {
+    /// Returns true if a class is the class `base`, or is derived from it.
+    pub(super) fn is_subclass(&self, class: &str, base: &str) -> bool {
+        let mut named = self.classes.iter().filter(|(name, _)| name == base);
+        class == base || named.any(|(_, derived)| derived.iter().any(|name| name == class))
+    }
+
     /// Returns the value that has this name.
     pub(super) fn named_value(&self, word: &str) -> Option<Value> {
         match self.values.iter().position(|name| name == word) {
