@@ -290,9 +290,13 @@ impl<'s> BreadthFirstSearch<'s> {
     /// Returns the work so far, in states: those found, the protocol's code, and the reductions.
     fn work(&self) -> u64 {
         let system = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
+
+        // A search that continues repeats the tests of all its earlier parts, and must get further.
+        let may_continue = self.checkpoint_file.is_some() || self.hosts.is_some();
+        let symmetry_work = if may_continue { 0 } else { system.symmetry_work() };
         self.progress.states.load(Ordering::Relaxed)
             + self.scope.step_cost * system.evaluations()
-            + system.symmetry_work()
+            + symmetry_work
             + system.reductions().work_of(self.found.explored.transitions)
     }
 
