@@ -151,8 +151,8 @@ class _Registry:
             raise Unfreezable(example)
 
         if isinstance(example, enum.Enum):
-            # The members of a Flag can be combined, so no list has them all.
-            listed = [] if isinstance(example, enum.Flag) else list(cls)
+            # Iteration would skip the members of a Flag that have no bit, or several.
+            listed = dict.fromkeys(cls.__members__.values())
             members = [f"{cls.__name__}.{member.name}" for member in listed]
             return lambda member: self.constant(member, member.name or str(member.value), members)
         if isinstance(example, type):

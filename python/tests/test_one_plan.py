@@ -884,6 +884,71 @@ def test_a_condition_is_read_as_its_author_means_it(condition, code, reason, wri
     assert done.returncode == code and reason in done.stdout + done.stderr, done.stdout
 
 
+CHANGER = """
+import enum
+from dataclasses import dataclass
+from decimal import Decimal
+
+class Perm(enum.IntFlag):
+    READ, WRITE = 1, 2
+
+class Vote(enum.IntEnum):
+    NO, YES = 0, 1
+
+class Decision(str, enum.Enum):
+    STOP = "abort"
+
+@dataclass(frozen=True)
+class Mode:
+    name: str
+
+class State:
+    WRITE = Mode("WRITE")
+
+    class Follower: pass
+
+    class Leader: pass
+
+class Node(q.Protocol, n=1, f=0):
+    def start(self):
+        self.x = {}
+
+    def on_input(self, value):
+        self.x = {}
+
+    def invariant(self):
+        return self.x != "other"
+"""
+
+
+@pytest.mark.parametrize(
+    ("first", "later", "condition", "outcome"),
+    [
+        ("None", "Perm.WRITE", "x = Perm.WRITE", "violated"),
+        ("None", "Perm.READ", "x = Perm.WRITE", "proved"),
+        ("0", "Perm.READ | Perm.WRITE", "x = 3", "inconclusive"),
+        ("State.Follower()", "State.Leader()", "x = State.Leader", "violated"),
+        ("State.Follower()", "State.Follower()", "x != State.Follower", "proved"),
+        ("None", "State.WRITE", "x = State.WRITE", "inconclusive"),
+        ("None", "State.WRITE", "x = WRITE", "inconclusive"),
+        ("0", "Decimal(5)", "x = 5", "inconclusive"),
+        ("0", "self.now() - self.now()", "x = 100", "inconclusive"),
+        ("'idle'", "frozenset({1})", "x = frozenset", "inconclusive"),
+        ("[]", "[Vote.YES]", "x has abort", "inconclusive"),
+        ("[]", "[Decision.STOP]", "x has abort", "inconclusive"),
+        ("''", "f'v{value}'", "x has abort", "inconclusive"),
+        ("q.Ballot()", "q.Ballot()", "x has p0", "inconclusive"),
+        ("q.Ballot()", "self.ballot_above(self.x)", "x != none", "violated"),
+        ("q.Ballot()", "self.epoch_above(self.x)", "x = 1", "violated"),
+        ("q.Ballot()", "self.epoch_above(self.x)", "x = 1.0", "inconclusive"),
+    ],
+)
+def test_an_object_differs_from_an_operand_only_evidently(first, later, condition, outcome, write):
+    text = CHANGER.replace("{}", first, 1).replace("= {}", f"= {later}")
+    cls = load(str(write(text)), None)
+    assert q.check(cls, values=["commit", "abort"], require=f"never {condition}").outcome == outcome
+
+
 def test_a_condition_on_the_process_of_a_role_fixes_the_group(write):
     done = quorate("check", write(WORKERS), "--require", "never p3: state = 2")
     assert done.returncode == 0, done.stdout

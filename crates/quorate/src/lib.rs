@@ -96,7 +96,7 @@ pub mod internal {
         ask_unwatched, judge_observed, overrun_error, replay_within, script_of, watched,
     };
     pub use crate::engine::{NetworkRunner, RoundsRunner, erase_inputs};
-    pub use crate::experiment::{CALLS_FAIL, REPEAT_REQUESTS};
+    pub use crate::experiment::{CALLS_FAIL, NEVER, REPEAT_REQUESTS};
     pub use crate::question::resources::Resources;
     pub use crate::stored::Format;
     pub use quorate_simulator::watchdog::Resource;

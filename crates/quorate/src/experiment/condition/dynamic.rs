@@ -15,7 +15,7 @@
 
 use std::cmp::Ordering;
 
-use quorate_kernel::{Node, Term};
+use quorate_kernel::{Node, Process, Term};
 
 use super::literal::{Literal, Syntax, find_variant, in_field_order};
 use super::typed::{Vocabulary, read_bool};
@@ -225,12 +225,9 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
         Term::Node(Node { name, members: members @ [_, ..], .. }) => {
             member_equals(word, name, members)
         }
-        Term::Node(Node { name: "Fraction" | "int", .. }) if number(word).is_some() => {
-            Match::Unclear
-        }
-        Term::Node(node) => words.is_subclass(node.name, word).into(),
+        Term::Node(object) => object_equals(word, object, words),
         // The name of a built-in class may also be a text, as in `operation = set`.
-        _ if built_in_class(content) == Some(word) && *content != Term::Text(word.into()) => {
+        _ if is_of_built_in_class(content, word) && *content != Term::Text(word.into()) => {
             Match::Unclear
         }
         // Python has no literal p1 or true, so their author may have meant the text.
@@ -251,34 +248,67 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
     }
 }
 
-/// Returns the name of Python's own class of a content.
-fn built_in_class(content: &Term) -> Option<&'static str> {
-    Some(match content {
-        Term::Bool(_) => "bool",
-        Term::Int(_) => "int",
-        Term::Float(_) => "float",
-        Term::Text(_) => "str",
-        Term::Tuple(_) => "tuple",
-        Term::List(_) => "list",
-        Term::Set(_) => "set",
-        Term::Map(_) => "dict",
-        _ => return None,
-    })
+/// Returns whether an object that is no member of an `Enum` is what a word stands for. The answer
+/// is no only if the word evidently means something else.
+fn object_equals(word: &str, object: &Node, words: &Vocabulary) -> Match {
+    let mut fields = object.fields.iter();
+    if number(word).is_some() {
+        // Only a record is known to be no number. A `Decimal` or a duration may equal one.
+        let is_record = object.name != "Elapsed" && fields.all(|(name, _)| !name.is_empty());
+        return if is_record { Match::No } else { Match::Unclear };
+    }
+
+    let class = word.rsplit('.').next().unwrap_or(word);
+    if words.is_subclass(object.name, class) {
+        return Match::Yes;
+    }
+
+    // Any other word may be the name of a constant, which often has that name as a text too.
+    let has_word = fields.any(|(_, field)| field.any(&|term| *term == Term::Text(word.into())));
+    let may_be_constant = !words.is_class(class) && (class != word || has_word);
+    if may_be_constant { Match::Unclear } else { Match::No }
+}
+
+/// Returns true if a content is of one of Python's own classes, and `word` is the name of that.
+fn is_of_built_in_class(content: &Term, word: &str) -> bool {
+    matches!(
+        (content, word),
+        (Term::Bool(_), "bool")
+            | (Term::Int(_), "int")
+            | (Term::Float(_), "float")
+            | (Term::Text(_), "str")
+            | (Term::Tuple(_), "tuple")
+            | (Term::List(_), "list")
+            | (Term::Set(_), "set" | "frozenset")
+            | (Term::Map(_), "dict")
+    )
 }
 
 /// Returns whether `content` has the value or process `wanted`, which the user calls `name`.
-pub(super) fn has(content: &Term, wanted: &Term, name: &str) -> Match {
+pub(super) fn has(content: &Term, wanted: &Term, name: &str, words: &Vocabulary) -> Match {
+    // The lowest ballot has no proposer, although it is stored with p0.
+    let is_lowest = |term: &Term| ballot_parts(term).is_some_and(|(round, _)| round == 0);
+    if *wanted == Term::Process(Process(0)) && content.any(&is_lowest) {
+        return Match::Unclear;
+    }
+
     // As for `=`, a word is also the text, and a number or a process is not.
     let is_text = |term: &Term| matches!(term, Term::Text(text) if **text == *name);
     if content.any(&|term| term == wanted) || number(name).is_none() && content.any(&is_text) {
         return Match::Yes;
     }
 
-    // Python loses the type of a value in arithmetic and in formatting.
+    // Python loses the type of a value in arithmetic, and formats it as its number.
+    let formatted = if let Term::Value(value) = wanted { value.0.to_string() } else { name.into() };
     let may_be_meant = |term: &Term| match term {
         Term::Text(text) => {
-            is_text(term)
-                || text.split(|letter: char| !letter.is_alphanumeric()).any(|word| word == name)
+            let mut parts = text.split(|letter: char| !letter.is_alphanumeric());
+            is_text(term) || text.contains(&formatted) || parts.any(|part| part == name)
+        }
+        Term::Node(Node { name: member, members: members @ [_, ..], .. }) => {
+            let (class, _) = enum_of(members);
+            let is_data = words.is_subclass(class, "int") || words.is_subclass(class, "str");
+            is_data || member.eq_ignore_ascii_case(name)
         }
         _ => compare(term, wanted) == Some(Ordering::Equal),
     };
@@ -301,9 +331,16 @@ fn ballot_parts(content: &Term) -> Option<(i128, u16)> {
 
 /// Returns whether `word` names a ballot as a run shows it: `2.1`, or `none` for the lowest.
 fn ballot_equals(word: &str, (round, proposer): (i128, u16), n: u16) -> Match {
-    let parts =
-        word.split_once('.').map(|(round, proposer)| (round.parse(), proposer.parse::<u16>()));
+    let parts = word
+        .split_once('.')
+        .map(|(round, proposer)| (round.parse::<i128>(), proposer.parse::<u16>()));
+    let is_epoch = proposer >= n;
     match (word, parts) {
+        // An epoch has no proposer, and a run shows only its round.
+        _ if (is_epoch || round == 0) && word.parse::<i128>().is_ok_and(|named| named > 0) => {
+            (word == round.to_string()).into()
+        }
+        (_, Some((Ok(named_round), _))) if is_epoch && named_round == round => Match::Unclear,
         (_, Some((Ok(named_round), Ok(named_proposer)))) if named_proposer < n => {
             ((round, proposer) == (named_round, named_proposer)).into()
         }

@@ -101,7 +101,7 @@ enum Atom {
     /// The rule with this bit fires.
     Rule(u64),
     Field {
-        test: FieldTest,
+        test: Box<FieldTest>,
         /// Some contents that the field has had, or `None` once it has passed the test.
         contents_seen: Mutex<Option<BTreeSet<String>>>,
         /// Whether the field has had the form of the operand, and whether it has had another.
@@ -125,7 +125,8 @@ impl Condition {
         let mut words = Vocabulary { n, values: values.to_vec(), classes: Vec::new() };
         if let Some(Subclasses(subclasses)) = &protocol.subclasses {
             let named = name.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-            let named = BTreeSet::from_iter(named.filter(|word| !word.is_empty()));
+            let named =
+                BTreeSet::from_iter(named.filter(|word| !word.is_empty()).chain(["int", "str"]));
             words.classes.extend(named.into_iter().map(|word| (word.into(), subclasses(word))));
         }
 
@@ -164,6 +165,7 @@ impl Condition {
                 && test.is_negated
                 && !test.is_quoted()
                 && let Some(word) = self.unknown_word(test, known)
+                && word != "none"
             {
                 let mut near = hint(&word, known.iter().map(String::as_str));
                 if near.is_empty() {
@@ -335,7 +337,7 @@ impl Atom {
         let test =
             FieldTest::read(parts, fields, words).map_err(|why| format!("in `{text}`, {why}"))?;
         Ok(Self::Field {
-            test,
+            test: Box::new(test),
             contents_seen: Mutex::new(Some(BTreeSet::new())),
             has_fitted: false.into(),
             has_misfitted: false.into(),

@@ -21,11 +21,17 @@ pub(super) struct Vocabulary {
     pub(super) n: u16,
     /// The name of each value.
     pub(super) values: Vec<String>,
-    /// For each word of a condition, the classes of that name and all derived from those.
+    /// For `int`, `str` and each word of a condition, the classes of that name and all derived from
+    /// those.
     pub(super) classes: Vec<(String, Vec<String>)>,
 }
 
 impl Vocabulary {
+    /// Returns true if a word of the condition is the name of a class.
+    pub(super) fn is_class(&self, word: &str) -> bool {
+        self.classes.iter().any(|(name, derived)| name == word && !derived.is_empty())
+    }
+
     /// Returns true if a class is the class `base`, or is derived from it.
     pub(super) fn is_subclass(&self, class: &str, base: &str) -> bool {
         let mut named = self.classes.iter().filter(|(name, _)| name == base);
