@@ -16,16 +16,16 @@ True
 ['agreement']
 """
 
-from . import services
-from ._api import Inbox, Protocol, Rounds, Service, durable
-from ._awaitables import gather, quorum, sleep, spawn, timeout, until
-from ._ballots import Ballot
-from ._counts import Count, Votes
-from ._errors import Error, FileError, InternalError, ProtocolError, QuestionError, UnfinishedError
-from ._grades import Grade, TestResult
-from ._grading import grade, homework_tests
-from ._instants import Clocks, Instant
-from ._options import (
+from quorate import services
+from quorate._api.ballots import Ballot
+from quorate._api.classes import Inbox, Protocol, Rounds, Service, durable
+from quorate._api.counts import Count, Votes
+from quorate._api.instants import Clocks, Instant
+from quorate._api.roles import action, parameter, role
+from quorate._api.threshold import ThresholdRounds
+from quorate._api.values import ABORT, ATTACK, COMMIT, RETREAT, Message, Process, Signed, Value
+from quorate._api.waits import gather, quorum, sleep, spawn, timeout, until
+from quorate._check.options import (
     CheckOptions,
     EventOptions,
     JudgeOptions,
@@ -34,11 +34,18 @@ from ._options import (
     RunOptions,
     SweepOptions,
 )
-from ._questions import check, judge, replay, run, sweep
-from ._roles import action, parameter, role
-from ._threshold import ThresholdRounds
-from ._values import ABORT, ATTACK, COMMIT, RETREAT, Message, Process, Signed, Value
-from ._verdict import Verdict
+from quorate._check.questions import check, judge, replay, run, sweep
+from quorate._check.verdict import Verdict
+from quorate._errors import (
+    Error,
+    FileError,
+    InternalError,
+    ProtocolError,
+    QuestionError,
+    UnfinishedError,
+)
+from quorate._grading.functions import grade, homework_tests
+from quorate._grading.grades import Grade, TestResult
 
 __all__ = [
     "ABORT",

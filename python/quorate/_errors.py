@@ -1,4 +1,4 @@
-"""The exceptions of the package, and the search for the line of the user's code that is at fault.
+"""The exceptions of the package.
 
 A violated requirement is not an exception: it is reported in a verdict. An exception means that
 there is no verdict, for example because an option is invalid.
@@ -6,61 +6,15 @@ there is no verdict, for example because an option is invalid.
 
 from __future__ import annotations
 
-import linecache
 import os
-import sys
-import sysconfig
 import traceback
-from types import FrameType
 
-from . import _core
-from ._printable import printable, printable_line
-
-Place = tuple[str, int]
-"""A file and a line of it."""
+from quorate import _core
+from quorate._printable import printable, printable_line
+from quorate._source.places import PACKAGE, Place, text_of_line
 
 #: The errors that come from a bug in the code, and not from a fault that it should tolerate.
 BUGS = (AttributeError, NameError, TypeError, AssertionError)
-
-#: The packages that run a test. Code reaches them by a failed `assert` or by `print`, but they are
-#: no part of what is checked.
-TEST_TOOLS = ("pytest", "_pytest", "ipykernel")
-
-_PACKAGE = os.path.dirname(__file__) + os.sep
-_STANDARD = sysconfig.get_path("stdlib") + os.sep
-_LIBRARIES = (
-    "<frozen",
-    _PACKAGE,
-    _STANDARD,
-    *(sysconfig.get_path(name) + os.sep for name in ("purelib", "platlib")),
-)
-
-
-def is_library(file: str) -> bool:
-    """Returns true for a file of Python or of an installed package."""
-    return file.startswith(_LIBRARIES)
-
-
-def is_of_python(file: str) -> bool:
-    """Returns true for a file of Python or of this package, but not of another package."""
-    if file.startswith(("<frozen", _PACKAGE)):
-        return not file.endswith("services.py")
-    # The folder of installed packages may be within that of Python's library.
-    return file.startswith(_STANDARD) and "-packages" + os.sep not in file
-
-
-def innermost_place(frame: FrameType | None) -> Place | None:
-    """Returns the innermost line of the user's code on a stack, or `None` if it has none."""
-    while frame is not None and is_library(frame.f_code.co_filename):
-        frame = frame.f_back
-    if frame is None:
-        return None
-    return frame.f_code.co_filename, frame.f_lineno or frame.f_code.co_firstlineno
-
-
-def caller() -> Place | None:
-    """Returns the line of the user's code that has called the package."""
-    return innermost_place(sys._getframe())
 
 
 class Error(Exception):
@@ -106,7 +60,7 @@ class ProtocolError(Error):
     def __str__(self) -> str:
         if self.filename is None or not self.lineno:
             return printable(self.message)
-        source = _core.excerpt(printable(linecache.getline(self.filename, self.lineno).strip()))
+        source = _core.excerpt(printable(text_of_line((self.filename, self.lineno))))
         text = f"{os.path.basename(self.filename)}:{self.lineno}: {self.message}"
         return printable(f"{text}\n    {source}" if source else text)
 
@@ -114,7 +68,8 @@ class ProtocolError(Error):
 class NeedsReplay(ProtocolError):
     """The state of a process is not plain data, or its code is beyond the compiler.
 
-    A design is then checked by replay (`_replay.py`). For any other class it is a refusal.
+    A design is then checked by replay (`_execution/replay/executor.py`). For any other class it is
+    a refusal.
     """
 
     #: The name of the role whose step has raised it, if a step has.
@@ -134,13 +89,24 @@ class UnfinishedError(ProtocolError):
     exit_code = 20
 
 
+class Unfreezable(Exception):
+    """An object cannot be part of a state or of a message."""
+
+    def __init__(self, what: str, advice: str, is_time: bool = False) -> None:
+        #: A phrase for the object, such as "a function", and what to write in its place.
+        self.what = what
+        self.advice = advice
+        #: Whether it is a reading of a replayed process's clock, which has no number yet.
+        self.is_time = is_time
+
+
 def public_error(error: Exception) -> Error | None:
     """Returns what a user gets in place of a private exception, or `None` for any other one."""
     if isinstance(error, NeedsReplay):
         return ProtocolError(*error.args)
 
     kind = type(error)
-    is_ours = kind.__module__.partition(".")[0] in (__package__, "_core")
+    is_ours = kind.__module__.partition(".")[0] in (PACKAGE, "_core")
     if is_ours and not isinstance(error, Error):
         return InternalError(f"Quorate has not handled its own {kind.__name__}. Please report it.")
     return None

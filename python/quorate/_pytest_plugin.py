@@ -11,7 +11,7 @@ import pytest
 
 def _verdicts() -> list[Any]:
     """Returns the list that holds the latest verdict, or an empty one if there can be none."""
-    module = sys.modules.get("quorate._verdict")
+    module = sys.modules.get("quorate._check.verdict")
     return module.latest if module else []
 
 

@@ -16,9 +16,9 @@ from typing import Any
 import fakeredis
 import redis.asyncio
 
-from ._awaitables import running
-from ._places import running_place
-from ._virtual import unobserved
+from quorate._api.waits import running
+from quorate._execution.stacks import running_place
+from quorate._virtual.worlds import unobserved
 
 __all__ = ["Server", "connect"]
 

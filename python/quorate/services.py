@@ -31,9 +31,9 @@ from __future__ import annotations
 from types import MappingProxyType
 from typing import Any
 
-from ._api import Service
-from ._awaitables import sleep
-from ._roles import action
+from quorate._api.classes import Service
+from quorate._api.roles import action
+from quorate._api.waits import sleep
 
 
 class _Conditional(Service):

@@ -1,4 +1,4 @@
-//! Gives the prover for all sizes and ballots the `Machine` of `_anonymous.py`.
+//! Gives the prover for all sizes and ballots the `Machine` of `_proofs/anonymous.py`.
 //!
 //! Both sides write events, answers and replies as JSON.
 

@@ -1,4 +1,4 @@
-//! Gets the automaton of a subclass of `quorate.ThresholdRounds` from `_automaton.py`.
+//! Gets the automaton of a subclass of `quorate.ThresholdRounds` from `_proofs/automaton.py`.
 //!
 //! A proof for all n and f works on an *automaton*: the local states of a process, and for each a
 //! decision tree over the numbers of messages that it receives. The Python side finds it by running

@@ -89,8 +89,8 @@ impl Call {
     }
 }
 
-/// What a handler has read besides its state and its arguments, as a bit set. `_api.py` sets the
-/// same bits.
+/// What a handler has read besides its state and its arguments, as a bit set. `_api/classes.py`
+/// sets the same bits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Reads(pub(crate) u64);
 
@@ -119,7 +119,7 @@ impl Reads {
     }
 
     /// Returns true if the message of this sender was looked up. For a sender beyond the last bit,
-    /// `_api.py` sets [`Self::INBOX`] instead.
+    /// `_api/classes.py` sets [`Self::INBOX`] instead.
     pub(crate) fn has_sender(self, sender: Process) -> bool {
         self.has(1u64.checked_shl(Self::FIRST_SENDER + u32::from(sender.0)).unwrap_or(0))
     }
@@ -162,7 +162,7 @@ impl Outcome {
 }
 
 /// What a handler has done with its *tables*: the dicts and sets that its class uses only by key
-/// (`_tables.py`).
+/// (`_analysis/tables.py`).
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct TableUse {
     /// A tuple with a pair for each use of a key, in their order: whether it was a read, and the

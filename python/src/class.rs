@@ -6,11 +6,11 @@
 //! - The *session* holds the first exception that Python has raised during the check. That stops
 //!   the session, and the result of a stopped session is always discarded.
 //! - A *holder* is an attribute, or the messages. Its dicts are stored without their order, until
-//!   some code turns out to depend on that (`_order.py`). The check then starts again.
+//!   some code turns out to depend on that (`_freezing/orders.py`). The check then starts again.
 //! - After a proof, the library *doubts* each assumption: it checks again without it.
 //!
 //! Before a verdict is returned, the Python side audits its steps, and each run that is shown is
-//! repeated on plain Python objects (`_plain.py`).
+//! repeated on plain Python objects (`_execution/compiled/plain_run.py`).
 
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -109,7 +109,7 @@ pub(crate) fn in_session<T>(
 /// A class under test, for one question. Its methods are called without Python's lock.
 pub(crate) struct Class {
     pub(crate) session: Arc<Session>,
-    /// The `Subject` of `_subject.py`.
+    /// The `Subject` of `_check/subject.py`.
     pub(crate) subject: Py<PyAny>,
 }
 
@@ -400,7 +400,7 @@ impl Class {
         resources: &Resources,
     ) -> Result<(), Failure> {
         let run = Python::attach(|py| {
-            py.import("quorate._plain")?.call_method0("PlainRun").map(Bound::unbind)
+            py.import("quorate._execution.compiled.plain_run")?.call_method0("PlainRun").map(Bound::unbind)
         })?;
 
         // While it is set, the table of steps hands it each step that the replay takes.
@@ -481,7 +481,7 @@ impl Class {
             return Ok(None);
         };
         Python::attach(|py| {
-            let explain = py.import("quorate._size")?.getattr("explain")?;
+            let explain = py.import("quorate._check.too_many_states")?.getattr("explain")?;
             explain.call1((&self.subject, n, is_timed, counts))?.extract()
         })
     }
@@ -494,7 +494,7 @@ impl Class {
         let (sender, raised) = mpsc::channel();
         let text = why.clone();
         let cancel = |py: Python<'_>| {
-            py.import("quorate._engine")?.call_method1("refuse_endless", (text,)).map(drop)
+            py.import("quorate._check.supervision")?.call_method1("refuse_endless", (text,)).map(drop)
         };
         std::thread::spawn(move || sender.send(Python::attach(cancel)));
         match raised.recv_timeout(LOCK_TIMEOUT) {

@@ -1,16 +1,16 @@
 //! Freezes Python objects into trees, and thaws trees into new Python objects.
 //!
 //! A [`Tree`] is an immutable copy of an object, which the engines can compare and hash without
-//! Python. The built-in types are handled here. Any other object is *reduced* by `_objects.py` to
-//! the name of its class and a content, and is *restored* from those.
+//! Python. The built-in types are handled here. Any other object is *reduced* by
+//! `_freezing/objects.py` to the name of its class and a content, and is *restored* from those.
 //!
 //! A thawed object must behave like the one that was frozen. Two things could break that:
 //!
 //! - A tree cannot say that two of its parts are one object. So a state in which a mutable object
 //!   occurs twice, or which holds one that all processes share, is refused as `Aliased`.
 //! - A tree forgets the order of sets, and of dicts unless their *holder* (the attribute that they
-//!   are in) keeps it. So thawing lets `_order.py` put a *watched* container in the place of each,
-//!   which reports if code reads its order.
+//!   are in) keeps it. So thawing lets `_freezing/orders.py` put a *watched* container in the place
+//!   of each, which reports if code reads its order.
 
 use pyo3::exceptions::PyException;
 use pyo3::prelude::*;
@@ -30,14 +30,14 @@ create_exception!(
     "The dicts of these holders need their order."
 );
 
-/// The holder of all that is in no attribute, such as a message. See `_order.py`.
+/// The holder of all that is in no attribute, such as a message. See `_freezing/orders.py`.
 pub(crate) const MESSAGES: &str = "";
 
-/// The holder that stands for all, as in `_order.py`.
+/// The holder that stands for all, as in `_freezing/orders.py`.
 const EVERY_HOLDER: &str = "*";
 
-/// Returns true if a text has the `HIDDEN` of `_ballots.py` or of `_instants.py`, which a handler
-/// gets in the place of a number.
+/// Returns true if a text has the `HIDDEN` of `_api/ballots.py` or of `_api/instants.py`, which a
+/// handler gets in the place of a number.
 fn hides_number(text: &str) -> bool {
     text.contains('<') && (text.contains("<ballot>") || text.contains("<instant>"))
 }
@@ -192,8 +192,8 @@ impl<'c, 'py> Freezer<'c, 'py> {
     /// Freezes any object.
     ///
     /// Only exact types are recognised, because a subclass may behave differently. What is not
-    /// recognised goes to `_objects.py`, as does a value that no leaf can hold, such as a huge
-    /// `int`.
+    /// recognised goes to `_freezing/objects.py`, as does a value that no leaf can hold, such as a
+    /// huge `int`.
     fn freeze(&mut self, object: &Bound<'py, PyAny>, depth: usize) -> PyResult<Tree> {
         let Codec {
             process,
@@ -263,7 +263,8 @@ impl<'c, 'py> Freezer<'c, 'py> {
         self.reduce(object, depth)
     }
 
-    /// Freezes an object that `_objects.py` takes apart. That raises an error if it cannot.
+    /// Freezes an object that `_freezing/objects.py` takes apart. That raises an error if it
+    /// cannot.
     fn reduce(&mut self, object: &Bound<'py, PyAny>, depth: usize) -> PyResult<Tree> {
         let reduced = self.codec.reduce.bind(object.py()).call1((object, self.keeps_order))?;
         let (name, content, is_mutable): (Bound<'_, PyAny>, Bound<'_, PyAny>, bool) =

@@ -19,7 +19,7 @@ use crate::codec::Frozen;
 use crate::statics::leak;
 use crate::tree::Tree;
 
-/// What a Python class declares. `_declaration.py` has checked it.
+/// What a Python class declares. `_design/declaration.py` has checked it.
 #[derive(FromPyObject)]
 pub(crate) struct Declaration {
     name: String,
@@ -78,7 +78,7 @@ pub(crate) struct Declaration {
     pub(crate) has_own_lies: bool,
     /// Whether some class has a handler that waits, or a method that can be called.
     pub(crate) has_tasks: bool,
-    /// Whether some class is replayed on an event loop (`_replay.py`).
+    /// Whether some class is replayed on an event loop (`_execution/replay/executor.py`).
     pub(crate) has_replay: bool,
     /// Whether only random runs can check it, because replayed code needs the number of a clock.
     pub(crate) is_only_sampled: bool,
@@ -90,17 +90,17 @@ pub(crate) struct Declaration {
     pub(crate) has_services: bool,
     /// The attributes that the footprints of steps tell apart, or none if there are no footprints.
     pub(crate) variables: Vec<String>,
-    /// The bits of those that are tables (`_tables.py`).
+    /// The bits of those that are tables (`_analysis/tables.py`).
     pub(crate) tables: u64,
     /// Whether a proof for all ballots may divide a process by those footprints.
     pub(crate) is_separable: bool,
     pub(crate) lemmas: Vec<Property>,
     /// Maps n, f, the numbers of values and of rounds, the settings, and the fields of a `Model` of
-    /// `_handlers.py`, to a `Driver`.
+    /// `_execution/handlers.py`, to a `Driver`.
     pub(crate) driver: Py<PyAny>,
 }
 
-/// A `Point` of `_coverage.py`.
+/// A `Point` of `_design/coverage.py`.
 #[derive(FromPyObject)]
 pub(crate) struct Point {
     kind: String,
@@ -127,7 +127,7 @@ impl Point {
     }
 }
 
-/// A `RoleClass` of `_roles.py`.
+/// A `RoleClass` of `_api/roles.py`.
 #[derive(FromPyObject)]
 pub(crate) struct Role {
     pub(crate) name: String,
@@ -146,8 +146,8 @@ pub(crate) struct Role {
     pub(crate) takes_only_replies: bool,
 }
 
-/// The durable attributes that `_tasks.py` adds to a process: the number of its boots, and its
-/// requests.
+/// The durable attributes that `_execution/compiled/tasks.py` adds to a process: the number of its
+/// boots, and its requests.
 const DURABLE: [&str; 2] = ["(incarnation)", "(requests)"];
 
 impl Role {
@@ -183,7 +183,7 @@ impl Role {
 pub(crate) const EACH: Parameter =
     Parameter { key: "each", values: &["1"], text: "how often each process is given its value" };
 
-/// A `Property` of `_properties.py`.
+/// A `Property` of `_execution/predicates.py`.
 #[derive(FromPyObject)]
 pub(crate) struct Property {
     pub(crate) name: String,
@@ -213,8 +213,8 @@ pub(crate) fn is_of_model(key: &str) -> bool {
 }
 
 impl Declaration {
-    /// Returns the bit of an attribute in a footprint, as `_footprints.py` has it. The last bit
-    /// stands for all attributes that have none of their own.
+    /// Returns the bit of an attribute in a footprint, as `_execution/footprints.py` has it. The
+    /// last bit stands for all attributes that have none of their own.
     pub(crate) fn variable(&self, name: &Tree) -> u64 {
         let last = Footprint::VARIABLES as usize - 1;
         let index = self.variables.iter().position(|variable| variable == name.text());
@@ -223,7 +223,7 @@ impl Declaration {
 
     /// Adds the points of the attributes that differ between two dictionaries.
     pub(crate) fn cover_changes(&self, before: &Tree, after: &Tree, points: &mut Vec<u64>) {
-        // `_coverage.py` puts the points of changes first.
+        // `_design/coverage.py` puts the points of changes first.
         let count = self.code_points.iter().take_while(|point| point.kind == "change").count();
         let changes = &self.code_points[..count];
 

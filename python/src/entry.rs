@@ -2,8 +2,8 @@
 //! protocol.
 //!
 //! The engines *configure* a protocol for each *setup* that they try: a size, a fault model and the
-//! values of parameters. Here that makes a *driver* (`_driver.py`), which runs the handlers, and a
-//! table that caches their steps.
+//! values of parameters. Here that makes a *driver* (`_execution/driver.py`), which runs the
+//! handlers, and a table that caches their steps.
 
 use std::sync::{Arc, Mutex};
 
@@ -47,9 +47,9 @@ struct Subject {
     declaration: Arc<Declaration>,
 }
 
-/// The fields of a `Model` of `_handlers.py`: whether replies repeat, processes restart, retries
-/// are merged and timing is synchronous, the number of requests that may be made again, and whether
-/// a replayed process gets several requests.
+/// The fields of a `Model` of `_execution/handlers.py`: whether replies repeat, processes restart,
+/// retries are merged and timing is synchronous, the number of requests that may be made again, and
+/// whether a replayed process gets several requests.
 type Model = (bool, bool, bool, bool, u64, bool);
 
 /// Returns what the handlers of a class must know of the fault model of a setup.
@@ -156,7 +156,7 @@ where
     with_properties::<Q>(entry, subject, properties)
 }
 
-/// Returns the entry of a `Subject` of `_subject.py`.
+/// Returns the entry of a `Subject` of `_check/subject.py`.
 pub(crate) fn entry(
     session: &Arc<Session>,
     subject: &Bound<'_, PyAny>,

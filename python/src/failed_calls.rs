@@ -1,4 +1,4 @@
-//! Lets a call of a service fail with an error of its connection (`_failed_calls.py`).
+//! Lets a call of a service fail with an error of its connection (`_analysis/failed_calls.py`).
 //!
 //! The error comes from the service, like any reply. So it means the same to a caller
 //! whether that is compiled or replayed. The decision is random, so that a caller which tries again
@@ -13,8 +13,9 @@ use crate::tree::Tree;
 /// Stands before the method in the message by which a connection breaks. No method has such a name.
 const BREAKS: &str = "connection breaks during ";
 
-/// Returns the number and the method of a call, if the message is a `Request` of `_tasks.py` that
-/// can fail. One without a number wants no reply, so its caller cannot see it fail.
+/// Returns the number and the method of a call, if the message is a `Request` of
+/// `_execution/compiled/tasks.py` that can fail. One without a number wants no reply, so its caller
+/// cannot see it fail.
 fn call_of<'t, Q: PythonProblem>(
     message: &'t Tree,
     cx: &Context<'_, Attributes<Q>>,

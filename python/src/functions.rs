@@ -25,7 +25,7 @@ use crate::failure::{Failure, exception};
 use crate::session::Session;
 use crate::statics::lock;
 
-/// How an answer is shown: `Output` of `_engine.py`.
+/// How an answer is shown: `Output` of `_check/supervision.py`.
 #[derive(FromPyObject)]
 struct Output {
     svg: Option<PathBuf>,
@@ -49,7 +49,7 @@ impl Output {
     }
 }
 
-/// A verdict in each of its forms: the arguments of `Verdict` in `_verdict.py`.
+/// A verdict in each of its forms: the arguments of `Verdict` in `_check/verdict.py`.
 #[derive(IntoPyObject)]
 struct Forms {
     text: String,
@@ -218,7 +218,7 @@ fn keyword(key: &Key) -> String {
 /// Lists the keywords that "check", "sweep" or "run" takes from the command's options.
 ///
 /// Each comes with its arity, such as "Flag", and with its words if it takes no other text. A test
-/// compares this list with the types in `_options.py`.
+/// compares this list with the types in `_check/options.py`.
 #[pyfunction]
 pub(crate) fn keywords(method: &str) -> PyResult<Vec<(String, String, Vec<&'static str>)>> {
     let method = Method::from_word(method).map_err(|why| exception(Error::question(why)))?;

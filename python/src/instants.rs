@@ -3,7 +3,7 @@
 //! A cached result must depend on nothing but its call, so Python never asks an engine itself. Code
 //! that needs a reading or a comparison which its call does not have is *suspended*: it ends with
 //! that request as its last draw. It is then called again with the result. So it never runs on a
-//! guessed time, which could contradict an earlier answer. `_instants.py` is the other side.
+//! guessed time, which could contradict an earlier answer. `_api/instants.py` is the other side.
 
 use quorate::kernel::{ClockReading, Instant, engine};
 

@@ -1,8 +1,8 @@
 //! Converts the inputs and outputs of each problem, such as consensus, from and to trees.
 //!
 //! A *tree* is a frozen Python value. An *output* is what a process reports, such as a decision or
-//! a delivery. `_api.py` and `_problems.py` have checked its shape, so nothing here can fail on
-//! what a user writes.
+//! a delivery. `_api/classes.py` and `_api/problems.py` have checked its shape, so nothing here can
+//! fail on what a user writes.
 
 use std::collections::BTreeSet;
 
@@ -27,7 +27,7 @@ pub(crate) trait PythonProblem: Problem<Output: ToTree> {
     /// Returns the value that an input gives.
     fn value(input: &Self::Input) -> Value;
 
-    /// Reads an output, as the method of `_api.py` that makes it has recorded it.
+    /// Reads an output, as the method of `_api/classes.py` that makes it has recorded it.
     fn output(tree: &Tree) -> Self::Output;
 
     /// Returns the problem's record of a run in which nothing has happened yet.

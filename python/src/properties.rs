@@ -2,8 +2,8 @@
 //!
 //! A predicate gets a *view* of the global state: a tree with only the attributes, messages and
 //! outputs that it reads. Many states have the same view, so results are cached by it. That is
-//! sound because `_properties.py` notices if a predicate asks for anything else, and then starts
-//! the check again.
+//! sound because `_execution/predicates.py` notices if a predicate asks for anything else, and then
+//! starts the check again.
 //!
 //! The *disk* of a process is its durable attributes, which exist also while it is down. The
 //! *points* are the bits of code coverage that an evaluation has run.
@@ -32,7 +32,7 @@ const RESULTS_MAX: usize = 200_000;
 /// The size of the largest state whose result is remembered, in nodes.
 const SIZE_MAX: u64 = 500;
 
-/// The attribute that marks the disk of a process that is down, as in `_properties.py`.
+/// The attribute that marks the disk of a process that is down, as in `_execution/predicates.py`.
 const DOWN: &str = "(down)";
 
 /// All that the result of a predicate depends on.

@@ -42,13 +42,16 @@ const TICKS_PER_MS: u64 = 1_000;
 /// The suffix that tells an action from a timer of the same name. It is not shown.
 const ACTION: &str = "#action";
 
-/// The attribute that names the actions by which waiting handlers go on, as in `_tasks.py`.
+/// The attribute that names the actions by which waiting handlers go on, as in
+/// `_execution/compiled/tasks.py`.
 const RESUMABLE: &str = "(resumable)";
 
-/// The attribute that names the actions which may never be taken, as in `_replay.py`.
+/// The attribute that names the actions which may never be taken, as in
+/// `_execution/replay/executor.py`.
 const OPTIONAL: &str = "(optional)";
 
-/// The attribute of a replayed process that has left the bounds of a search, as in `_replay.py`.
+/// The attribute of a replayed process that has left the bounds of a search, as in
+/// `_execution/replay/executor.py`.
 const BEYOND_BOUNDS: &str = "(beyond bounds)";
 
 /// The attributes with what each handler waits for, and with the calls that have timed out.
@@ -194,7 +197,7 @@ fn step_with_draws<Q: PythonProblem>(
     step
 }
 
-/// Gives the engine one effect: its name and its operands, as `_api.py` has recorded them.
+/// Gives the engine one effect: its name and its operands, as `_api/classes.py` has recorded them.
 fn apply_effect<Q: PythonProblem>(effect: &[Tree], cx: &mut Context<'_, Attributes<Q>>) {
     match (effect[0].text(), &effect[1..]) {
         ("send", [to, message]) => {

@@ -9,7 +9,7 @@
 //!
 //! - A handler is deterministic. If it gets the same answer to each read, it takes the same path,
 //!   and so it reads nothing else and writes the same.
-//! - A handler can only copy and compare ballots (`_ballots.py`), so their order is all that it
+//! - A handler can only copy and compare ballots (`_api/ballots.py`), so their order is all that it
 //!   sees. A step that asks for a new ballot is stored under the exact ones.
 //!
 //! A *variable* is a bit of a footprint. Each attribute has its own, except that the last stands

@@ -43,7 +43,7 @@ const SIZE_MAX_WITH_TEMPLATES: u64 = 1_500_000;
 /// What a step takes besides its trees, in the same unit.
 const STEP_SIZE: u64 = 10;
 
-/// Reads the bytes of a set of points of `_coverage.py` as words.
+/// Reads the bytes of a set of points of `_design/coverage.py` as words.
 pub(crate) fn words(points: &[u8]) -> Vec<u64> {
     points.as_chunks().0.iter().copied().map(u64::from_le_bytes).collect()
 }
@@ -114,8 +114,8 @@ pub(crate) fn raise(text: &str) -> ! {
 /// reads, the bytes of the points, and the footprint.
 type Returned = (Py<Frozen>, Py<Frozen>, Vec<Draw>, Option<String>, u64, Vec<u8>, Traced);
 
-/// A `Footprint` of `_driver.py`: the variables read and set, the keys of tables if any were used,
-/// and whether a whole table was read.
+/// A `Footprint` of `_execution/driver.py`: the variables read and set, the keys of tables if any
+/// were used, and whether a whole table was read.
 type Traced = (u64, u64, Option<Py<Frozen>>, bool);
 
 /// The steps that have been made.
@@ -154,7 +154,7 @@ pub(crate) struct StepTable {
     pub(crate) fails_calls: bool,
     /// The parameters that are set.
     pub(crate) settings: Vec<(String, String)>,
-    /// The `Driver` of `_driver.py` that runs the handlers.
+    /// The `Driver` of `_execution/driver.py` that runs the handlers.
     driver: Py<PyAny>,
     index: Mutex<StepIndex>,
     templates: Mutex<Templates>,
@@ -316,7 +316,7 @@ impl StepTable {
         self.session.call(ask).unwrap_or_default()
     }
 
-    /// Returns the fields of a `Call` of `_handlers.py`.
+    /// Returns the fields of a `Call` of `_execution/handlers.py`.
     fn for_python<'py>(py: Python<'py>, call: &Call) -> PyResult<Bound<'py, PyTuple>> {
         let (name, round) = match call.handler {
             Handler::Start => (intern!(py, "start"), 0),

@@ -3,8 +3,8 @@
 //! Two states are merged in a search exactly if their trees are equal. So a tree keeps all that
 //! code could tell apart, such as the type of a number, with one exception: the children of sets
 //! and dicts are sorted. The package makes up for that by running code in each order that it could
-//! observe (`_order.py`). The *join* of two trees that differ only in order is a tree that stands
-//! for both.
+//! observe (`_freezing/orders.py`). The *join* of two trees that differ only in order is a tree
+//! that stands for both.
 //!
 //! To *rename* is to exchange processes, values or ballots, by which the engines exploit symmetry.
 //! A *term* is the library's form of a value for reports. It is *shown* to people, or *exact* for
@@ -23,7 +23,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::statics::{leak, leak_list};
 
-/// The key of the class `CallNumber` of `_tasks.py`.
+/// The key of the class `CallNumber` of `_execution/compiled/tasks.py`.
 const CALL_NUMBER: &str = "(number)";
 
 /// A frozen Python value. Types are kept exactly, so `1`, `True` and `Value(1)` differ.
@@ -143,7 +143,7 @@ struct NodeData {
 pub(crate) struct Summary {
     pub(crate) has_processes: bool,
     pub(crate) has_values: bool,
-    /// Whether it holds a `CallNumber` of `_tasks.py`.
+    /// Whether it holds a `CallNumber` of `_execution/compiled/tasks.py`.
     has_call_numbers: bool,
     pub(crate) has_instants: bool,
     /// The number of nodes, leaves included.
@@ -268,7 +268,7 @@ impl Tree {
     }
 
     /// Returns true for the name of an attribute that the package keeps for itself, and that is not
-    /// shown. Such a name is in parentheses: see `_tasks.py`.
+    /// shown. Such a name is in parentheses: see `_execution/compiled/tasks.py`.
     pub(crate) fn is_reserved(&self) -> bool {
         self.text().starts_with('(')
     }
@@ -579,14 +579,15 @@ fn object_term(class: &Tree, content: &Tree, form: Form) -> Term {
 }
 
 impl Tree {
-    /// Returns the name and the value of a `Keyword` of `_awaitables.py`, if this is one.
+    /// Returns the name and the value of a `Keyword` of `_api/waits.py`, if this is one.
     fn keyword(&self) -> Option<(&str, &Self)> {
         let [Self::Class(class), content] = self.children() else { return None };
         let [name, value] = content.children() else { return None };
         (class.key == "(keyword)").then(|| (name.text(), value))
     }
 
-    /// Writes a `Request` of `_tasks.py` as `get(x)`, and its `Reply` as `get returns 1`.
+    /// Writes a `Request` of `_execution/compiled/tasks.py` as `get(x)`, and its `Reply` as `get
+    /// returns 1`.
     fn call_term(&self) -> Option<Term> {
         let [Self::Class(class), content] = self.children() else { return None };
         let shown = |tree: &Self| Term::shown(&tree.with_plain_dicts(Self::unsorted));

@@ -10,7 +10,7 @@ use crate::tree::Tree;
 /// The number of values of one source at which the counting stops.
 const VALUES_MAX: usize = 100_000;
 
-/// The attribute with the stack of each handler that waits, as in `_tasks.py`.
+/// The attribute with the stack of each handler that waits, as in `_execution/compiled/tasks.py`.
 const FRAMES: &str = "(frames)";
 
 /// A part of a global state that can have many values.
@@ -23,7 +23,7 @@ enum Source {
     Messages,
 }
 
-/// The counts as `_size.py` takes them: of attributes, of waits, and of messages.
+/// The counts as `_check/too_many_states.py` takes them: of attributes, of waits, and of messages.
 pub(crate) type Counts = (Vec<(String, String, usize)>, Vec<(String, i64, usize)>, usize);
 
 /// The hashes of the values that the steps of one group have produced.

@@ -5,14 +5,15 @@ use quorate::kernel::{Style, Term, Value};
 use crate::steps::StepTable;
 use crate::tree::Tree;
 
-/// The attribute with the stack of each task, as in `_tasks.py`. A frame of such a stack has the
-/// name of its program, its place, and the variables that may still be read.
+/// The attribute with the stack of each task, as in `_execution/compiled/tasks.py`. A frame of such
+/// a stack has the name of its program, its place, and the variables that may still be read.
 pub(crate) const FRAMES: &str = "(frames)";
 
-/// The attribute with the name of the history of a replayed process, as in `_replay.py`.
+/// The attribute with the name of the history of a replayed process, as in
+/// `_execution/replay/executor.py`.
 pub(crate) const HISTORY: &str = "(history)";
 
-/// What the names of the compiler's own variables begin with, as in `_control_flow.py`.
+/// What the names of the compiler's own variables begin with, as in `_coroutines/control_flow.py`.
 const PREFIX: &str = "_quorate_";
 
 /// Returns the line of code at which each frame waits, with the frame's variables below it. The
@@ -45,7 +46,8 @@ fn assignment([name, value]: &[Tree; 2]) -> Option<String> {
         return None;
     }
 
-    // An alias is stored as a `Reference` of `_references.py`: a root, and the path from there.
+    // An alias is stored as a `Reference` of `_coroutines/aliases.py`: a root, and the path from
+    // there.
     let (Some(root), Some(path)) = (value.field("root"), value.field("path")) else {
         return Some(format!("{name} = {}", shown(value)));
     };

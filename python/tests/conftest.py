@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 from wrong_solutions import write_wrong_solutions
 
-from quorate._loading import load
+from quorate._check.loading import load
 
 ROOT = Path(__file__).resolve().parents[2]
 ASSIGNMENTS = ROOT / "python" / "assignments"

@@ -15,9 +15,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from quorate._assignment import read_assignment
-from quorate._grader import Failed, Grader, results
-from quorate._grading_worker import limit_resources
+from quorate._grading.assignment import read_assignment
+from quorate._grading.grader import Failed, Grader, results
+from quorate._grading.worker import limit_resources
 
 #: An operator is replaced by each other one of its family, and so is a name.
 OPERATORS = [

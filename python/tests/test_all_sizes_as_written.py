@@ -7,10 +7,10 @@ import pytest
 from conftest import ROOT, quorate
 
 import quorate as q
-from quorate._anonymous import _Step
-from quorate._api import Step
-from quorate._loading import load
-from quorate._subject import Subject
+from quorate._api.step import Step
+from quorate._check.loading import load
+from quorate._check.subject import Subject
+from quorate._proofs.anonymous import _Step
 
 RIGHT = ROOT / "python" / "tests" / "cases" / "termination" / "right.py"
 

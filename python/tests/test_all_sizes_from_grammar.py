@@ -15,7 +15,7 @@ from anonymous_simulator import Ballot, Run, first_values, simulated_class
 from conftest import seeds, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 REQUIREMENTS = ["agreement", "validity-proposed", "termination"]
 

@@ -24,7 +24,7 @@ from test_termination import (
 )
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 DRAWS = "self.mine = self.ballot_above(self.mine)"
 ENTERS_TWO = 'self.phase, self.heard, self.best = "two", set(), None'

@@ -11,8 +11,8 @@ from conftest import ASSIGNMENTS, ROOT, cases, quorate, seeds, sized, solution_f
 from wrong_solutions import wrong_solutions
 
 import quorate as q
-from quorate._assignment import read_assignment
-from quorate._grader import results
+from quorate._grading.assignment import read_assignment
+from quorate._grading.grader import results
 
 NAMES = sorted(file.parent.name for file in ASSIGNMENTS.glob("*/assignment.toml"))
 RIGHT = [

@@ -14,7 +14,7 @@ import pytest
 from conftest import BIN, ROOT, cases, quorate
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 RIGHT_DESIGNS = str(ROOT / "python" / "tests" / "cases" / "right_designs.py")
 EXAMPLES = ROOT / "python" / "examples"

@@ -11,7 +11,7 @@ from conftest import seeds, sized
 from test_reductions import predicates
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 CLIENT = """
 import asyncio

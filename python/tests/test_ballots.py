@@ -6,7 +6,7 @@ import pytest
 from conftest import ROOT, cases, python_blocks, quorate, sized, solution
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 PAXOS = next(
     block[: block.index("\nRESTART")]

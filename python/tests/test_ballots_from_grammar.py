@@ -12,7 +12,7 @@ from ballot_grammar import source
 from conftest import quorate, seeds, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 #: These bounds only shorten the search after a refusal. A proof covers any number of timeouts.
 OPTIONS = {"n": 2, "f": 1, "inputs": "0,-", "rounds": "any", "max_timeouts": 0, "max_crashes": 0}

@@ -9,7 +9,7 @@ import pytest
 from conftest import ROOT, quorate
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 CASES = ROOT / "python" / "tests" / "cases"
 

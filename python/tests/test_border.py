@@ -5,7 +5,7 @@ from conftest import ASSIGNMENTS, ROOT, quorate
 from test_refusals import in_rounds
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 CASES = ROOT / "python" / "tests" / "cases"
 

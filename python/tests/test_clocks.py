@@ -12,7 +12,7 @@ import pytest
 from conftest import ROOT, cases, quorate
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 GALLERY = ROOT / "examples" / "designs"
 EXACT = q.Clocks(drift=0, pause=0)

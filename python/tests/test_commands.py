@@ -168,7 +168,7 @@ def test_ctrl_c_ends_a_check_with_the_verdict_so_far(write):
 
 INTERRUPTED = """
 import signal, sys
-from quorate._loading import load
+from quorate._check.loading import load
 
 # A job in the background inherits a SIGINT that is ignored.
 signal.signal(signal.SIGINT, signal.default_int_handler)

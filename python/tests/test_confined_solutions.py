@@ -176,8 +176,9 @@ FORGERIES = {
     "empties-the-results": "import os; os.ftruncate(3, 0); os._exit(0)",
     "replaces-the-encoder": ENCODER.format('{"passed": true}') + WRONG,
     "damages-the-encoder": ENCODER.format("[") + WRONG,
-    "replaces-a-method": "q._grader.Grader.check = lambda *_: None\n" + WRONG,
-    "replaces-its-code": "q._grader.Grader.check.__code__ = (lambda *_: 0).__code__\n" + WRONG,
+    "replaces-a-method": "q._grading.grader.Grader.check = lambda *_: None\n" + WRONG,
+    "replaces-its-code": "q._grading.grader.Grader.check.__code__ = (lambda *_: 0).__code__\n"
+    + WRONG,
     "replaces-a-property": "q.Verdict.outcome = 'holds'\n" + WRONG,
     "replaces-json": "import json; json.dumps = lambda *_, **__: '{\"passed\": true}'\n" + WRONG,
 }

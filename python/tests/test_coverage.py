@@ -5,7 +5,7 @@ import textwrap
 import pytest
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 BASE = """
 class Base(q.Protocol):

@@ -8,7 +8,7 @@ import pytest
 from conftest import ASSIGNMENTS, ROOT, cases, quorate, rows
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 CASES = ROOT / "python" / "tests" / "cases"
 DESIGNS = sorted(file.stem for file in CASES.glob("designs/*.py"))

@@ -17,9 +17,9 @@ import pytest
 from conftest import ROOT, python_blocks, seeds, sized
 
 import quorate as q
-from quorate._declaration import ASSUMPTIONS
-from quorate._loading import load
-from quorate._properties import Property
+from quorate._check.loading import load
+from quorate._design.declaration import ASSUMPTIONS
+from quorate._execution.predicates import Property
 
 DESIGNS = ROOT / "python" / "tests" / "cases" / "designs"
 PREDICATE = re.compile(r"invariant|leads_to|eventually_always|reachable|is_final")

@@ -13,7 +13,7 @@ import pytest
 from conftest import ROOT, seeds, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 sys.path.append(str(ROOT / "python" / "tests" / "cases" / "differential"))
 from generator import case  # noqa: E402

@@ -8,7 +8,7 @@ import textwrap
 import pytest
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 
 class Bank(q.Service):

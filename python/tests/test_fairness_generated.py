@@ -18,7 +18,7 @@ from conftest import seeds
 from fairness_grammar import SIZES, draw_design, source_of
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 
 class State(NamedTuple):

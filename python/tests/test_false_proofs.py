@@ -7,7 +7,7 @@ import pytest
 from conftest import ROOT, quorate, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 CASES = ROOT / "python" / "tests" / "cases" / "ballots"
 GROUP = sized(short={"n": 2, "f": 1, "inputs": "0,1"}, full={"inputs": "0,1,-"})

@@ -16,7 +16,7 @@ import pytest
 from conftest import seeds
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 STORE = """
 class Busy(Exception):

@@ -9,8 +9,8 @@ import pytest
 from conftest import ASSIGNMENTS, quorate, sized, solution_file
 
 import quorate as q
-from quorate._assignment import read_assignment
-from quorate._grader import results
+from quorate._grading.assignment import read_assignment
+from quorate._grading.grader import results
 
 FLOOD_SET = ASSIGNMENTS / "flood-set" / "assignment.toml"
 MUTEX = ASSIGNMENTS / "mutual-exclusion" / "assignment.toml"

@@ -12,7 +12,8 @@ import pytest
 from conftest import QUORATE, sized
 
 import quorate as q
-from quorate import _assignment, _grader
+from quorate._grading import grader
+from quorate._grading.assignment import read_assignment
 
 CASES = Path(__file__).parent / "cases" / "grading"
 ONE_SECOND = CASES / "one-second.toml"
@@ -96,7 +97,7 @@ def test_a_worker_that_is_killed_gets_no_score(write):
 def test_a_check_that_meets_a_limit_on_real_time_gets_no_score():
     """The engines end a search after ten minutes. A budget stands in for that limit."""
 
-    assignment = _assignment.read_assignment(ONE_SECOND)
+    assignment = read_assignment(ONE_SECOND)
     assignment.tests[0].options.update(n=7, f=5, budget="1ms")
-    [result] = _grader.results(assignment, str(CASES / "flood.py"))
+    [result] = grader.results(assignment, str(CASES / "flood.py"))
     assert result["refused"] and "less busy" in result["report"]

@@ -3,7 +3,7 @@
 import pytest
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 DESIGN = """
 import itertools

@@ -11,7 +11,7 @@ import pytest
 
 import quorate as q
 from quorate import _core
-from quorate._engine import Output
+from quorate._check.supervision import Output
 
 OUTPUT = {field.name for field in dataclasses.fields(Output)} - {"as_commands"}
 

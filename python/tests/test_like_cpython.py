@@ -10,7 +10,7 @@ import pytest
 from test_asyncio import SAFE, assert_outcomes, program  # noqa: F401
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 # ruff: noqa: F811
 

@@ -7,8 +7,8 @@ import textwrap
 import pytest
 
 import quorate as q
-from quorate import _errors
-from quorate._loading import load
+from quorate._check.loading import load
+from quorate._source import places
 
 #: Each of two nodes offers its own number as the leader. They never talk, so they cannot agree.
 ELECTION = """
@@ -54,7 +54,7 @@ def install(tmp_path, monkeypatch):
     folder = tmp_path / "site-packages"
     folder.mkdir()
     monkeypatch.syspath_prepend(folder)
-    monkeypatch.setattr(_errors, "_LIBRARIES", (*_errors._LIBRARIES, str(folder)))
+    monkeypatch.setattr(places, "_LIBRARIES", (*places._LIBRARIES, str(folder)))
 
     def install(source, name="electing"):
         (folder / f"{name}.py").write_text(textwrap.dedent(source))

@@ -5,7 +5,7 @@ import re
 import pytest
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 FAILOVER = """
     class Backup(q.Service):

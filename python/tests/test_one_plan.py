@@ -19,7 +19,7 @@ from anonymous_grammar import source
 from conftest import ROOT, cases, quorate, rows, seeds, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 CASES = ROOT / "python" / "tests" / "cases" / "one_plan"
 GALLERY = ROOT / "examples" / "designs"

@@ -16,7 +16,7 @@ from conftest import quorate
 
 import quorate as q
 from quorate import _core
-from quorate._loading import load
+from quorate._check.loading import load
 
 #: A driver in C, as far as Python can tell. Each function hides its errors.
 DRIVER = """

@@ -11,7 +11,7 @@ from conftest import quorate, seeds, sized
 from parts_grammar import source
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 
 def answer(seed, folder):

@@ -8,7 +8,7 @@ from conftest import ROOT, quorate
 
 import quorate as q
 from quorate import _cli
-from quorate._loading import load
+from quorate._check.loading import load
 
 CASES = ROOT / "python" / "tests" / "cases"
 LEAST = load(str(CASES / "least.py"), None)

@@ -15,7 +15,7 @@ import pytest
 from conftest import ROOT, seeds, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 HIDDEN = str(ROOT / "python" / "tests" / "cases" / "hidden_by_reductions.py")
 

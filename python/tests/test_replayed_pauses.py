@@ -5,7 +5,7 @@ import textwrap
 import pytest
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 #: A client asks for a lease of 100 ms, and gives it up by a timer of `{ms}`.
 LEASE = """

@@ -9,8 +9,8 @@ import pytest
 from conftest import ROOT, cases, python_blocks, seeds, sized
 
 import quorate as q
-from quorate import _driver
-from quorate._loading import load
+from quorate._check.loading import load
+from quorate._execution import driver
 
 CASES = ROOT / "python" / "tests" / "cases"
 PAXOS = next(
@@ -22,20 +22,20 @@ PAXOS = next(
 
 @pytest.fixture
 def audit_all(monkeypatch):
-    monkeypatch.setattr(_driver, "REUSE_AUDIT_INTERVAL", 1)
+    monkeypatch.setattr(driver, "REUSE_AUDIT_INTERVAL", 1)
 
 
 @pytest.fixture
 def calls(monkeypatch):
     """Returns a list that gets the handler of each call into Python."""
     handlers = []
-    step = _driver.Driver.step
+    step = driver.Driver.step
 
     def counted_step(driver, handler, *arguments):
         handlers.append(handler)
         return step(driver, handler, *arguments)
 
-    monkeypatch.setattr(_driver.Driver, "step", counted_step)
+    monkeypatch.setattr(driver.Driver, "step", counted_step)
     return handlers
 
 
@@ -46,7 +46,7 @@ def test_most_steps_of_paxos_need_no_call_and_each_is_right(write, calls, monkey
     calls_with_reuse = len(calls)
 
     calls.clear()
-    monkeypatch.setattr(_driver, "REUSE_AUDIT_INTERVAL", 1)
+    monkeypatch.setattr(driver, "REUSE_AUDIT_INTERVAL", 1)
     audited = q.check(load(file, None), rounds="any", **options)
 
     assert reused.proved and audited.proved

@@ -9,7 +9,7 @@ import pytest
 from conftest import quorate, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 CASES = Path(__file__).parent / "cases" / "grading"
 

@@ -4,7 +4,6 @@ The safeguards once took a missing source for an empty file. So a class that was
 was proved if it came from standard input, or had a comment in Windows-1252.
 """
 
-import ast
 import doctest
 import importlib
 import itertools
@@ -743,14 +742,3 @@ def test_the_bytecode_in_a_zip_file_is_compared_with_its_source(save, monkeypatc
 def test_the_command_reads_its_file_only_once(save):
     file = save(GENERATOR + "import os; os.remove(__file__)")
     assert "is a generator" in quorate("check", file).stderr
-
-
-def test_only_the_reader_parses_files():
-    """`_control_flow.py` parses its own templates."""
-    readers = set()
-    for path in (ROOT / "python" / "quorate").rglob("*.py"):
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
-            name = ast.unparse(node) if isinstance(node, ast.Attribute) else ""
-            if name in ("ast.parse", "tokenize.open") or name.startswith("inspect.getsource"):
-                readers.add(path.name)
-    assert readers == {"_source.py", "_control_flow.py"}

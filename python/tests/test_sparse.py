@@ -7,8 +7,8 @@ import pytest
 from conftest import ROOT, cases, quorate, seeds, sized
 
 import quorate as q
-from quorate._driver import Driver
-from quorate._loading import load
+from quorate._check.loading import load
+from quorate._execution.driver import Driver
 
 CASES = ROOT / "python" / "tests" / "cases" / "sparse"
 

@@ -6,8 +6,8 @@ import sqlite3
 import pytest
 
 import quorate as q
-from quorate._engine import ask
-from quorate._subject import Subject
+from quorate._check.subject import Subject
+from quorate._check.supervision import ask
 
 
 def database(script, **options):

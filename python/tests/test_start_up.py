@@ -9,7 +9,7 @@ import pytest
 from conftest import seeds, sized
 
 import quorate as q
-from quorate._graphs import Summaries
+from quorate._analysis.graphs import Summaries
 
 APP = """
 import asyncio

@@ -4,7 +4,7 @@ import pytest
 from conftest import ROOT, cases, quorate, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 CASES = ROOT / "python" / "tests" / "cases" / "termination"
 

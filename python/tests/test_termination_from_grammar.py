@@ -13,7 +13,7 @@ import types
 from conftest import seeds, sized
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 TEMPLATE = """\
 class Generated(q.Protocol):

@@ -12,7 +12,7 @@ import pytest
 from conftest import BIN, ROOT, cases, quorate
 
 import quorate as q
-from quorate._loading import load
+from quorate._check.loading import load
 
 GALLERY = ROOT / "examples" / "designs"
 BY_HAND = ROOT / "python" / "tests" / "cases" / "designs"

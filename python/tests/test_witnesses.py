@@ -11,7 +11,7 @@ import random
 import pytest
 from conftest import seeds
 
-from quorate._witnesses import count_witnesses
+from quorate._analysis.witnesses import count_witnesses
 
 OUTPUTS = [(who, (term, value)) for who in (0, 1) for term in (0, 1, 2) for value in (0, 1)]
 PRELUDE = "import collections, itertools\nfrom collections import defaultdict\n"

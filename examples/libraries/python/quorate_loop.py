@@ -1,1 +1,1 @@
-../../../python/quorate/_event_loop.py
+../../../python/quorate/_virtual/event_loop.py

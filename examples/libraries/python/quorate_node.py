@@ -114,7 +114,7 @@ def _event_loop_class():
         from quorate_loop import EventLoop
     except ModuleNotFoundError:
         try:
-            from quorate._event_loop import EventLoop
+            from quorate._virtual.event_loop import EventLoop
         except ModuleNotFoundError:
             sys.exit("an AsyncNode needs quorate_loop.py: copy it from beside quorate_node.py")
 

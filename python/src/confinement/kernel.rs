@@ -19,7 +19,8 @@ use seccompiler::{
     BackendError, BpfProgram, SeccompAction, SeccompCondition, SeccompFilter, SeccompRule,
 };
 
-/// The error number of a refused call, as in `_outside.py`. No real error has it.
+/// The error number of a refused call, as in `_execution/isolation/outside.py`. No real error has
+/// it.
 const REFUSED: u16 = 4021;
 
 /// The calls that use a connection, wait for one, or run another program.

@@ -5,7 +5,7 @@
 //! starts inherit the filter, and no other thread has it. So the user's test can connect as before.
 //!
 //! Code may catch the error that it gets, and then do less than it really would. Therefore each
-//! refused call leaves a mark, for which `_outside.py` looks.
+//! refused call leaves a mark, for which `_execution/isolation/outside.py` looks.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -24,7 +24,7 @@ static IS_CONFINED: AtomicBool = AtomicBool::new(false);
 pub(crate) fn confined<T: Send>(work: impl FnOnce() -> T + Send) -> PyResult<T> {
     let confine_and_work = || {
         let sockets: Option<Vec<u32>> = Python::attach(|py| {
-            py.import("quorate._outside")?.call_method0("prepare_thread")?.extract()
+            py.import("quorate._execution.isolation.outside")?.call_method0("prepare_thread")?.extract()
         })?;
         let is_confined = sockets.is_some_and(|sockets| kernel::confine(&sockets).is_ok());
         IS_CONFINED.store(is_confined, Ordering::Relaxed);
@@ -38,7 +38,8 @@ pub(crate) fn confined<T: Send>(work: impl FnOnce() -> T + Send) -> PyResult<T> 
     })
 }
 
-/// Does `work` without a filter. `_outside.py` then refuses the drivers that it knows.
+/// Does `work` without a filter. `_execution/isolation/outside.py` then refuses the drivers that it
+/// knows.
 pub(crate) fn unconfined<T>(work: impl FnOnce() -> T) -> T {
     IS_CONFINED.store(false, Ordering::Relaxed);
     kernel::forget_traps();

@@ -1,0 +1,1 @@
+"""Finds out facts and mistakes by reading the user's code, without running it."""

@@ -1,0 +1,75 @@
+"""Collects the words of a user's code, which are all that a condition can sensibly name.
+
+An attribute has no declared type. So a condition such as `never role = leadr` is simply never true,
+and only the code can tell that there is no such word.
+"""
+
+from __future__ import annotations
+
+import enum
+import re
+import types
+from typing import Any
+
+from quorate._analysis.inspection import Inspection
+
+
+def words_of(inspection: Inspection) -> list[str]:
+    """Returns the words in the texts and the names of classes that handlers can reach."""
+    pending: list[Any] = [function.__code__ for function in inspection.functions]
+    pending += [function.__defaults__ for function in inspection.functions]
+    pending += inspection.classes
+    pending += [value for _, value in (*inspection.named, *inspection.fields)]
+
+    texts = set()
+    visited = {}
+    while pending:
+        thing = pending.pop()
+        if id(thing) in visited:
+            continue
+        visited[id(thing)] = thing
+
+        # The exact type is asked for, because a user's object may pretend to have another.
+        kind = type(thing)
+        if kind is str:
+            texts.add(thing)
+        elif kind is types.CodeType:
+            # The name of a constant, as in `role = LEADER`, is not the text that it stands for.
+            pending += thing.co_consts
+        elif kind is dict:
+            pending += thing.items()
+        elif kind in (tuple, list, set, frozenset):
+            pending += thing
+        elif issubclass(kind, enum.EnumMeta):
+            # A condition may write a member in another case, as diagrams do.
+            pending.append(thing.__name__)
+            for name in thing.__members__:
+                pending += [name, name.lower(), name.capitalize(), name.upper()]
+        elif issubclass(kind, type):
+            texts.add(thing.__name__)
+        else:
+            pending.append(kind)
+
+    # No attribute ever holds a docstring, whose prose may have just the word that was meant.
+    texts -= {function.__doc__ for function in inspection.functions}
+    return sorted({word for text in texts for word in re.findall(r"\w+", text)})
+
+
+def names_of_subclasses(name: str) -> list[str]:
+    """Returns the names of the classes that are called `name`, and of all derived from those."""
+    found = set()
+    visited = set()
+    pending: list[tuple[type, bool]] = [(object, False)]
+    while pending:
+        cls, is_derived = pending.pop()
+        # A metaclass may override the name, the equality and the subclasses of its classes.
+        if (id(cls), is_derived) in visited:
+            continue
+        visited.add((id(cls), is_derived))
+
+        own_name = vars(type)["__name__"].__get__(cls)
+        if is_derived := is_derived or own_name == name:
+            found.add(own_name)
+        subclasses: list[type] = type.__subclasses__(cls)
+        pending += [(subclass, is_derived) for subclass in subclasses]
+    return sorted(found)

@@ -1,0 +1,1 @@
+"""Reads a class into an immutable `Design`, or refuses it."""

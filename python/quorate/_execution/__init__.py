@@ -1,0 +1,1 @@
+"""Runs handlers and predicates for the engines. Each role has an `Executor`."""

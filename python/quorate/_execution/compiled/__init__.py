@@ -1,0 +1,1 @@
+"""The executor of a role whose state is plain data, also while its handlers wait."""

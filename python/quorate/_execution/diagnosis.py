@@ -1,0 +1,310 @@
+"""Explains a step to the user, by running its handler again and watching it line by line.
+
+That serves two purposes. If a class is *refused* with a `ProtocolError`, it finds the line and the
+attribute at fault. And for each step of a counterexample, it finds the lines that had an effect.
+No verdict depends on anything here: the step has already been run and judged.
+
+A state must be *freezable*: plain data in which no mutable object occurs twice (is *aliased*).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+from collections.abc import Callable
+from types import FrameType
+from typing import Any
+
+from quorate import _core
+from quorate._api.step import Step
+from quorate._errors import Cancelled, NeedsReplay, ProtocolError, Unfreezable
+from quorate._execution.footprints import with_uses
+from quorate._execution.handlers import Call, Handlers
+from quorate._freezing.objects import Record
+from quorate._source.places import Place, text_of_line, without_comment
+
+#: The most lines of code that are shown for one step.
+LINES_MAX = 4
+
+
+def _executed_lines(
+    handlers: Handlers, call: Call, until: Callable[[dict[str, Any]], bool] = lambda _: False
+) -> list[Place]:
+    """Returns the lines of a step, up to the first after which `until` holds of the attributes.
+
+    If no line of the user's code runs, it returns the head of the handler.
+    """
+    step = Step(handlers, call.handler, call.me, call.choices, call.answers)
+    process = handlers.process(handlers.codec.thaw(call.state), step)
+    arguments = handlers.codec.thaw(call.arguments)
+    lines: list[Place] = []
+    is_reached = False
+
+    def trace(frame: FrameType, event: str, _: Any) -> Any:
+        nonlocal is_reached
+        if is_reached or not handlers.subject.inspection.is_own(frame.f_code.co_filename):
+            return None
+        # Python reports a line before it runs, so this tests the outcome of the one before.
+        is_reached = bool(lines) and until(process.__dict__)
+        if event == "line" and not is_reached:
+            lines.append((frame.f_code.co_filename, frame.f_lineno))
+        return trace
+
+    run_traced(trace, lambda: handlers.invoke(call, process, arguments))
+    return lines or [handlers.subject.head(call.handler)]
+
+
+def run_traced(trace: Callable[..., Any], work: Callable[[], Any]) -> BaseException | None:
+    """Does `work` under `sys.settrace`. Returns its exception, which is already known, if any."""
+    usual_trace = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        work()
+    except Cancelled:
+        raise
+    except BaseException as error:
+        return error
+    finally:
+        sys.settrace(usual_trace)
+    return None
+
+
+class _EffectTracer:
+    """Finds the lines that change an attribute, cause an effect or make a random choice."""
+
+    def __init__(self, handlers: Handlers, process: Any, step: Step) -> None:
+        self._handlers = handlers
+        self._process = process
+        self._step = step
+        self._is_own = handlers.subject.inspection.is_own
+        #: The compiled forms of the `async def` handlers.
+        self._programs = {program.code for program in handlers.subject.programs.by_name.values()}
+        self._last_snapshot = self._snapshot()
+        #: The latest line of the user's code that has begun.
+        self.running: Place | None = None
+        #: The lines that have had an effect, as an ordered set.
+        self.effective: dict[Place, None] = {}
+
+    def _snapshot(self) -> Any:
+        """Returns a value that changes with every effect, or `None` while no state can be made."""
+        # The names in parentheses are the package's own.
+        attributes = vars(self._process)
+        visible = Record((name, attributes[name]) for name in attributes if name[:1] != "(")
+        try:
+            state = self._handlers.codec.freeze(visible)
+        except (Unfreezable, _core.TooDeep):
+            return None
+        return state, len(self._step.effects), len(self._step.draws)
+
+    def finish_line(self) -> None:
+        """Credits the running line with whatever has changed since the last call."""
+        snapshot = self._snapshot()
+        if snapshot != self._last_snapshot and self.running:
+            self.effective[self.running] = None
+        self._last_snapshot = snapshot
+
+    def _begin_line(self, frame: FrameType | None) -> None:
+        """Makes the line of a frame the running one, if it is a line of the user."""
+        if frame is None or not frame.f_lineno or not self._is_own(frame.f_code.co_filename):
+            return
+        # A compiled handler gives its first line to the jumps between its statements.
+        code = frame.f_code
+        is_jump = code in self._programs and frame.f_lineno == code.co_firstlineno
+        if not (is_jump and self.running):
+            self.running = (code.co_filename, frame.f_lineno)
+
+    def trace(self, frame: FrameType, event: str, _: Any) -> Any:
+        """The function for `sys.settrace`."""
+        if not self._is_own(frame.f_code.co_filename):
+            return None
+        # A lambda or a comprehension counts as a part of the line that has it.
+        if event in ("line", "return") and not frame.f_code.co_name.startswith("<"):
+            self.finish_line()
+            # After a return, the rest of the caller's line runs.
+            self._begin_line(frame if event == "line" else frame.f_back)
+        return self.trace
+
+
+def effective_lines(handlers: Handlers, call: Call) -> str:
+    """Returns the last lines of a step that change or cause something, or else its last line.
+
+    Each is its number and its text. The number has its file, unless that is the file of the class.
+    """
+    step = Step(handlers, call.handler, call.me, call.choices, call.answers)
+    process = handlers.process(handlers.codec.thaw(call.state), step)
+    arguments = handlers.codec.thaw(call.arguments)
+    tracer = _EffectTracer(handlers, process, step)
+
+    error = run_traced(tracer.trace, lambda: handlers.invoke(call, process, arguments))
+    frames = [] if error is None else handlers.subject.inspection.user_frames(error)
+    if frames:
+        tracer.effective[frames[-1].filename, frames[-1].lineno or 0] = None
+    tracer.finish_line()
+
+    if step.tasks and step.tasks.has_ignored_reply:
+        return listing(handlers, None)
+
+    places = list(tracer.effective)
+    if not places and tracer.running:
+        places = [tracer.running]
+    return listing(handlers, places)
+
+
+def listing(handlers: Handlers, places: list[Place] | None) -> str:
+    """Returns the last of some lines with their numbers. `None` stands for an ignored reply."""
+    if places is None:
+        return "ignores a reply for which it no longer waits"
+    class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
+    return "\n".join(_numbered_line(place, class_file) for place in places[-LINES_MAX:])
+
+
+def waiting_line(handlers: Handlers, name: str, place: int) -> str:
+    """Returns the numbered line of an `await`, by the name of its program and its place there."""
+    program = handlers.subject.programs.by_name.get(name)
+    if program is None or place not in program.places:
+        return name
+
+    line = program.function.__code__.co_filename, program.places[place].line
+    class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
+    return _numbered_line(line, class_file)
+
+
+def uses_of_attributes(handlers: Handlers, call: Call) -> str:
+    """Returns a line for each use of an attribute in a step: its name, a kind, and the code.
+
+    They are separated by tabs, as `Figure::USES` of the kernel has it.
+    """
+    subject = handlers.subject
+    uses: dict[tuple[str, str, Place], None] = {}
+
+    def note(name: str, place: Place, is_assignment: bool) -> None:
+        kind = "write" if is_assignment else "read"
+        if subject.keyed.uses_whole(name, place):
+            kind = "whole"
+        if name in subject.variables and subject.inspection.is_own(place[0]):
+            uses[name, kind, place] = None
+
+    step = Step(handlers, call.handler, call.me, call.choices, call.answers)
+    cls = with_uses(handlers.classes[call.me], note)
+    process = handlers.process(handlers.codec.thaw(call.state), step, cls)
+    # The step has run before, and its exception has been reported.
+    with contextlib.suppress(Exception):
+        handlers.invoke(call, process, handlers.codec.thaw(call.arguments))
+
+    class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
+    lines = [(name, kind, _numbered_line(place, class_file)) for name, kind, place in uses]
+    return "\n".join("\t".join(fields) for fields in lines)
+
+
+def _numbered_line(place: Place, class_file: str | None) -> str:
+    """Returns a line of code as "12: self.x = 1", or from another file as "a.py:12: ..."."""
+    file, line = place
+    number = str(line)
+    if class_file and file != class_file and os.path.isfile(file):
+        number = f"{os.path.basename(file)}:{line}"
+    code = without_comment(text_of_line(place))
+    return f"{number}: {code}".rstrip()
+
+
+def _error_of(handlers: Handlers, thing: Any) -> Exception | None:
+    """Returns why an object cannot be frozen as a state, or `None` if it can."""
+    try:
+        handlers.codec.freeze(thing, True)
+    except (Unfreezable, _core.Aliased, _core.TooDeep) as error:
+        return error
+    return None
+
+
+def _last_mention(handlers: Handlers, lines: list[Place], names: list[str]) -> Place:
+    """Returns the last of `lines` that mentions one of these attributes, or else the very last."""
+    attributes = handlers.subject.inspection.attributes
+    mentions = {place for name in names for place in attributes.get(name, ())}
+    return next((line for line in reversed(lines) if line in mentions), lines[-1])
+
+
+def unfreezable_state(
+    handlers: Handlers, call: Call, attributes: dict[str, Any], error: Exception
+) -> ProtocolError:
+    """Explains why freezing the attributes after a step has raised `error`."""
+    lines = _executed_lines(handlers, call, lambda now: _error_of(handlers, now) is not None)
+    if isinstance(error, _core.Aliased):
+        return NeedsReplay(_aliased(handlers, attributes, error.args[0]), lines[-1])
+
+    # The culprit is the first attribute that fails in the same way when it is frozen alone.
+    culprit = next(iter(attributes))
+    for name, value in attributes.items():
+        if type(_error_of(handlers, value)) is type(error):
+            culprit = name
+            break
+
+    if isinstance(error, Unfreezable):
+        verb = "holds" if len(handlers.codec.walk(attributes[culprit])) > 1 else "is"
+        message = f"self.{culprit} {verb} {error.what}, which a state cannot hold. {error.advice}"
+    else:
+        message = f"self.{culprit} is nested ever more deeply. Bound it, or keep it flat."
+    return NeedsReplay(message, _last_mention(handlers, lines, [culprit]))
+
+
+def _aliased(handlers: Handlers, attributes: dict[str, Any], thing: Any) -> str:
+    """Says which attributes hold a mutable object that occurs twice, or that processes share."""
+    holders = []
+    for name, value in attributes.items():
+        if any(part is thing for part in handlers.codec.walk(value)):
+            holders.append(name)
+
+    kind = type(thing).__name__
+    if not holders:
+        return f"The state holds one {kind} twice. Make two, or copy."
+    shared = handlers.subject.inspection.shared.get(id(thing))
+    if shared:
+        _, use = shared
+        return f"The {kind} in self.{holders[0]} is {use.name}, which all processes share. Copy it."
+    if len(holders) == 1:
+        return f"self.{holders[0]} holds the same {kind} twice. Make two, or copy."
+
+    first, second = holders[:2]
+    first_prefix = "" if attributes[first] is thing else "A part of "
+    second_prefix = "" if attributes[second] is thing else "a part of "
+    both = f"{first_prefix}self.{first} and {second_prefix}self.{second}"
+    return f"{both} are the same {kind}. Make two, or copy."
+
+
+def changed_by_send(handlers: Handlers, call: Call) -> ProtocolError:
+    """Returns the error for a `send` of a `ThresholdRounds` that changes an attribute."""
+
+    def is_changed(now: dict[str, Any]) -> bool:
+        return bool(_error_of(handlers, now)) or handlers.codec.freeze(Record(now)) != call.state
+
+    message = "In ThresholdRounds, send cannot change the state. Change it in receive."
+    return ProtocolError(message, _executed_lines(handlers, call, is_changed)[-1])
+
+
+def changed_others(handlers: Handlers, call: Call) -> ProtocolError:
+    """Returns the error for a change of `self.others`, which the next step would not see."""
+    place = _last_mention(handlers, _executed_lines(handlers, call), ["others"])
+    message = "self.others cannot be changed. Change a copy: self.peers = list(self.others)."
+    return ProtocolError(message, place)
+
+
+def hidden_mistake(error: BaseException, place: Place, is_replayed: bool = False) -> ProtocolError:
+    """Returns the error for a bug, such as a `NameError`, that a broad `except` has caught."""
+    kind = type(error).__name__
+    text = str(error).partition("\n")[0] or "this line fails"
+    if not text.endswith(("?", ".")):
+        text += "."
+
+    why = f"An except clause hides this {kind}, so the design would do less than it says."
+    advice = f"Catch only what you expect, and write except {kind} if this is expected."
+    if is_replayed:
+        advice += " asyncio.gather and asyncio.shield can also drop the exception of a task."
+    return ProtocolError(f"{text[0].upper()}{text[1:]} {why} {advice}", place)
+
+
+def nondeterministic(handlers: Handlers, call: Call) -> ProtocolError:
+    """Returns the error for a handler that has given two results for one call."""
+    return ProtocolError(
+        f"{call.handler} gives different results for the same state and arguments. It may use only "
+        "those, and self.choose for chance.",
+        handlers.subject.head(call.handler),
+    )

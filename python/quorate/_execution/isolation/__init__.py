@@ -1,0 +1,1 @@
+"""Keeps checked code from the outside, and keeps processes from sharing modules."""

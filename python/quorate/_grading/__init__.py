@@ -1,0 +1,1 @@
+"""Grades the solutions of an assignment, each in a confined process."""

@@ -1,0 +1,1 @@
+"""Runs handlers on symbolic data, for the proofs for all sizes."""

@@ -1,0 +1,267 @@
+"""Translates between a class's data and the patterns of the proof for all sizes and ballots.
+
+A *shape* is an immutable copy of some data, in which each ballot is replaced by its rank, and each
+set of senders by a placeholder. A *pattern* is the number of a shape. A *datum* is a pattern with
+the prover's numbers for those ballots and sets, as `machine.rs` defines it.
+"""
+
+from __future__ import annotations
+
+import collections
+import enum
+import math
+import sys
+from collections.abc import Iterator
+from fractions import Fraction
+from typing import Any, NoReturn
+
+from quorate._api.ballots import HIDDEN, Ballot, ballot_with_key
+from quorate._api.values import Process, Value
+from quorate._freezing.objects import has_equality, slots_of
+from quorate._proofs.stand_ins import COUNT, EACH, ME, SENDER, Number, Voters, dialogue
+from quorate._source.places import Place, is_library
+
+
+class _Unset(enum.Enum):
+    UNSET = enum.auto()
+
+
+#: The content of an attribute that does not exist, and of a timer that does not run.
+UNSET: Any = _Unset.UNSET
+
+_ATOMS = (type(None), bool, int, float, str, bytes, Fraction, Value, Process)
+
+#: The factories of a `defaultdict` that make plain data.
+_FACTORIES = (None, set, Voters, int, list, dict, tuple, bool, Ballot)
+
+#: The deepest nesting of data. Anything deeper grows with each step.
+DEPTH_MAX = 12
+
+Shape = tuple[Any, ...]
+Datum = dict[str, Any]
+
+#: The mutable objects that an attribute must not hold, by address. Each is kept, so that its
+#: address is not used again, and has a clause that says where else it is and what to do.
+Seen = dict[int, tuple[Any, str]]
+
+
+def ballot_of(number: int) -> Ballot:
+    """Returns the ballot with a number of the prover. It is 0 for the default ballot."""
+    return ballot_with_key(number << 16)
+
+
+def number_of(ballot: Ballot) -> int:
+    """Returns the prover's number of a ballot."""
+    return ballot._quorate_key >> 16
+
+
+class _Freezer:
+    """Makes the shape of one attribute or message."""
+
+    def __init__(self, what: str, place: Place | None, seen: Seen | None) -> None:
+        self._what = what
+        self._place = place
+        #: The shared objects and those in the state so far, or `None` for a message: it is copied.
+        self._seen = seen
+        self.ballots: set[int] = set()
+        self.registers: list[int] = []
+
+    def _refuse(self, why: str) -> NoReturn:
+        dialogue().refuse(f"has {why}".format(self._what), self._place)
+
+    def _note_mutable(self, thing: Any) -> None:
+        if self._seen is None:
+            return
+        if id(thing) in self._seen:
+            _, elsewhere = self._seen[id(thing)]
+            dialogue().refuse(f"has an object in {self._what} that {elsewhere}", self._place)
+        self._seen[id(thing)] = thing, "is also in another place; give each its own"
+
+    def shape(self, thing: Any, depth: int = 0) -> Shape:
+        """Returns the shape, in which ballots still have the prover's numbers."""
+        kind = type(thing)
+        if depth > DEPTH_MAX:
+            self._refuse("data in {} that is nested ever deeper")
+
+        if kind is Number:
+            return self._number(thing)
+        if kind is Voters or kind is set:
+            return self._set(thing)
+        if kind is frozenset:
+            self._refuse("a frozenset in {}; count senders with voters = set() and voters.add")
+        if kind is Ballot:
+            self.ballots.update([number_of(thing)] if thing else [])
+            return "ballot", number_of(thing)
+        if kind is str and HIDDEN in thing:
+            self._refuse("the text of a ballot in {}; keep the ballot itself")
+        if kind is float and math.isnan(thing):
+            self._refuse("a NaN in {}, which does not equal itself; use None")
+        if kind in _ATOMS or isinstance(thing, enum.Enum):
+            return "atom", kind, thing
+
+        def shapes(parts: Any) -> Shape:
+            return tuple(self.shape(part, depth + 1) for part in parts)
+
+        if kind is tuple or (isinstance(thing, tuple) and not hasattr(thing, "__dict__")):
+            return "tuple", kind, shapes(thing)
+        if kind is list:
+            self._note_mutable(thing)
+            return "list", kind, shapes(thing)
+        if kind is dict or kind is collections.defaultdict:
+            self._note_mutable(thing)
+            factory = getattr(thing, "default_factory", None)
+            if factory not in _FACTORIES:
+                self._refuse("a defaultdict in {} whose factory is no type; use setdefault")
+            return "dict", (kind, Voters if factory is set else factory), shapes(thing.items())
+
+        if self._is_record(kind):
+            if not _is_value(kind):
+                self._note_mutable(thing)
+            names = _fields_of(thing)
+            return "record", (kind, tuple(names)), shapes(getattr(thing, name) for name in names)
+        self._refuse(f"a {kind.__name__} in {{}}; use tuples, lists, dicts and dataclasses")
+
+    @staticmethod
+    def _is_record(kind: type) -> bool:
+        """Returns true for a class of the user that keeps all its data in attributes."""
+        for base in kind.__mro__[:-1]:
+            file = getattr(sys.modules.get(base.__module__), "__file__", None)
+            is_ours = base.__module__.startswith("quorate.") and base.__name__ == "Message"
+            if base.__module__ == "builtins" or (file and is_library(file) and not is_ours):
+                return False
+        return not hasattr(kind, "_quorate") and kind is not object
+
+    def _number(self, number: Number) -> Shape:
+        # A formula in n and f is the same everywhere, and the own name is the same in all steps.
+        if {SENDER, EACH} & number.terms.keys() or (ME in number.terms and self._seen is None):
+            self._refuse(
+                "the name of a process in {}; reply to the sender at once, and count senders in a "
+                "set"
+            )
+        if COUNT in number.terms:
+            self._refuse("the len of a set in {}; compare it with a threshold at once")
+        return "number", tuple(sorted(number.terms.items())), number.constant, number.is_float
+
+    def _set(self, members: Any) -> Shape:
+        self._note_mutable(members)
+        if not members:
+            return ("empty set",)
+        if type(members) is set:
+            self._refuse("a set of data in {}; only senders may be kept in a set")
+        if self._seen is None:
+            self._refuse("a set of senders in {}; send only that the quorum is complete")
+        self.registers.append(members.register)
+        return ("voters",)
+
+
+def _is_value(kind: type) -> bool:
+    """Returns true if nothing can tell an instance of a class from its copy."""
+    # An undecorated subclass of a frozen dataclass is not frozen: it can gain attributes.
+    options = vars(kind).get("__dataclass_params__")
+    return options is not None and options.frozen and has_equality(kind)
+
+
+def _fields_of(record: Any) -> list[str]:
+    """Returns the names of the attributes of an object, in the order that `vars` shows."""
+    kind: type = type(record)
+    slots = [name for name in slots_of(kind) if hasattr(record, name)]
+    return [*getattr(record, "__dict__", ()), *slots]
+
+
+def _ranked(shape: Shape, ranks: dict[int, int]) -> Shape:
+    if shape[0] == "ballot":
+        return "ballot", ranks[shape[1]]
+    if shape[0] in ("tuple", "list", "dict", "record"):
+        return *shape[:2], tuple(_ranked(part, ranks) for part in shape[2])
+    return shape
+
+
+def _thawed(shape: Shape, ballots: list[int], registers: Iterator[int]) -> Any:
+    match shape:
+        case "atom", _, atom:
+            return atom
+        case "ballot", rank:
+            return ballot_of(ballots[rank])
+        case "number", terms, constant, is_float:
+            return Number(dict(terms), constant, is_float)
+        case ("empty set",):
+            return Voters()
+        case ("voters",):
+            voters = Voters()
+            voters.register = next(registers)
+            return voters
+
+    tag, kind, shapes = shape
+    parts = [_thawed(part, ballots, registers) for part in shapes]
+    if tag == "tuple":
+        return tuple.__new__(kind, parts)
+    if tag == "list":
+        return parts
+    if tag == "dict":
+        return dict(parts) if kind[0] is dict else collections.defaultdict(kind[1], parts)
+
+    record = object.__new__(kind[0])
+    for name, part in zip(kind[1], parts, strict=True):
+        object.__setattr__(record, name, part)
+    return record
+
+
+def _text(shape: Shape, names: list[str]) -> str:
+    match shape:
+        case "atom", _, atom:
+            return str(atom) if isinstance(atom, enum.Enum) else repr(atom)
+        case "ballot", rank:
+            return names[rank]
+        case "number", terms, constant, is_float:
+            return Number(dict(terms), constant, is_float).text()
+        case ("empty set",):
+            return "set()"
+        case ("voters",):
+            return "{...}"
+
+    tag, kind, shapes = shape
+    if tag == "dict":
+        pairs = (f"{_text(key, names)}: {_text(value, names)}" for _, _, (key, value) in shapes)
+        return f"{{{', '.join(pairs)}}}"
+
+    parts = [_text(part, names) for part in shapes]
+    if tag == "list":
+        return f"[{', '.join(parts)}]"
+    if tag == "record":
+        fields = (f"{name}={part}" for name, part in zip(kind[1], parts, strict=True))
+        return f"{kind[0].__name__}({', '.join(fields)})"
+    return f"{'' if kind is tuple else kind.__name__}({', '.join(parts)})"
+
+
+class Patterns:
+    """The shapes that have a number."""
+
+    def __init__(self) -> None:
+        self._shapes: list[Shape] = []
+        self._numbers: dict[Shape, int] = {}
+
+    def datum(
+        self, thing: Any, what: str, place: Place | None = None, seen: Seen | None = None
+    ) -> Datum:
+        """Returns the datum of a message, or of an attribute if the objects `seen` are given.
+
+        If that is no plain data, it refuses the step. `what` then names it, as "self.best" does.
+        """
+        freezer = _Freezer(what, place, seen)
+        shape = freezer.shape(thing)
+        ballots = sorted(freezer.ballots)
+        shape = _ranked(shape, {number: rank for rank, number in enumerate([0, *ballots])})
+
+        if shape not in self._numbers:
+            self._numbers[shape] = len(self._shapes)
+            self._shapes.append(shape)
+        return {"pattern": self._numbers[shape], "ballots": ballots, "voters": freezer.registers}
+
+    def data(self, datum: Datum) -> Any:
+        """Returns new objects for a datum."""
+        shape = self._shapes[datum["pattern"]]
+        return _thawed(shape, [0, *datum["ballots"]], iter(datum["voters"]))
+
+    def text(self, pattern: int, names: list[str]) -> str:
+        """Returns a pattern as Python writes it, with these names for its ballots."""
+        return _text(self._shapes[pattern], ["none", *names])

@@ -1,0 +1,446 @@
+"""What a handler gets in place of names, sizes and sets of senders, in a proof for all sizes.
+
+That proof is sound only if a handler learns nothing about the group but whether a set of senders
+has reached a threshold (decision 0079). So `self.n`, `self.f`, `self.me` and `sender` are each a
+`Number`, which is a formula, and a set of senders is a `Voters`. Both ask the prover, through the
+`Dialogue` of the step. Any other use of them refuses the class, and names the line.
+"""
+
+from __future__ import annotations
+
+import builtins
+import math
+import numbers
+import os
+import re
+import threading
+from collections.abc import Iterator
+from fractions import Fraction
+from typing import Any, NoReturn
+
+from quorate._api.values import Process, Value
+from quorate._source.places import Place, caller
+
+#: The terms of a `Number` that are no formula in n and f.
+ME, SENDER, EACH, COUNT = "me", "sender", "each", "count"
+
+#: The largest n, which a threshold is not limited to. It bounds durations and floats.
+N_MAX = 65_535
+
+#: The largest numerator of a float. Of its 53 bits some are spare, so that the error of one
+#: division cannot carry it across a whole number.
+_NUMERATOR_MAX = 2**50
+
+#: The largest product of the factors and divisors in a threshold: `NUMBER_MAX` of `formula.rs`.
+_SCALE_MAX = 100_000
+
+_USE_A_SET = (
+    "count the senders with voters = set(), voters.add(sender) and len(voters), and keep only the "
+    "highest reported vote beside them"
+)
+
+_COUNT_OWN_REPLY = (
+    "use self.broadcast, which also reaches this process, and count its reply like any other"
+)
+
+_IS_ROUNDED = "computes with a rounded number; multiply first, and divide last, as in 2 * n // 3"
+
+#: A bound on the size of each quotient that is a term of some `Number`, by its text.
+_largest_quotients: dict[str, Fraction] = {}
+
+_thread = threading.local()
+
+
+class Interrupted(BaseException):
+    """Ends a step early. Its `Dialogue` has the reason, in case the handler catches this."""
+
+
+class Dialogue:
+    """The prover's answers for one step, and the first reason why the step cannot be completed."""
+
+    def __init__(self, answers: list[Any]) -> None:
+        self._answers = iter(answers)
+        #: The reply to the prover, if the step has been interrupted.
+        self.interruption: dict[str, Any] | None = None
+        #: Whether a loop over processes is running, whose body stands for any number of rounds.
+        self.is_in_loop = False
+        _thread.dialogue = self
+
+    def _interrupt(self, reply: dict[str, Any]) -> NoReturn:
+        if self.interruption is None:
+            self.interruption = reply
+        raise Interrupted
+
+    def ask(self, question: Any) -> Any:
+        """Returns the content of the next answer, or ends the step with this question."""
+        answer = next(self._answers, None)
+        if answer is None:
+            self._interrupt({"Asks": question})
+        return None if answer == "Done" else next(iter(answer.values()))
+
+    def choose(self, options: int) -> int:
+        """Returns any number below `options`."""
+        self.check_outside_loop()
+        return int(self.ask({"Choice": options}))
+
+    def refuse(self, why: str, place: Place | None = None) -> NoReturn:
+        """Ends the step, because the handler is not anonymous."""
+        place = place or caller()
+        if place:
+            why = f"{os.path.basename(place[0])}:{place[1]} {why}"
+        self._interrupt({"Refuses": why})
+
+    def fail(self, why: str) -> NoReturn:
+        """Ends the step as a failure that the handler cannot catch, since a run raises nothing."""
+        self._interrupt({"Fails": why})
+
+    def check_outside_loop(self) -> None:
+        """Refuses an effect whose result would depend on the number of processes."""
+        if self.is_in_loop:
+            self.refuse("does more than send in a loop over processes; write self.broadcast")
+
+
+def dialogue() -> Dialogue:
+    """Returns the dialogue of the step that this thread runs."""
+    current: Dialogue = _thread.dialogue
+    return current
+
+
+def _text(terms: dict[str, int], constant: int) -> str:
+    """Writes a sum as a threshold, which has no leading minus."""
+    text = ""
+    for term, factor in sorted([*terms.items(), ("", constant)], key=lambda pair: pair[1] < 0):
+        if factor == 0:
+            continue
+        size = str(abs(factor))
+        if not term:
+            part = size
+        elif size == "1":
+            part = term
+        else:
+            part = f"{size}{term}" if term in ("n", "f") else f"{size}({term})"
+        text += ("+" if factor > 0 else "-") + part
+    return text[1:] if text.startswith("+") else "0" + text
+
+
+def _is_constant(thing: Any) -> bool:
+    """Returns true for a number that can be a part of a formula."""
+    return type(thing) in (int, bool, Value) or (type(thing) is float and math.isfinite(thing))
+
+
+def _is_short(threshold: str) -> bool:
+    """Returns true if a threshold is within the limits of the parser in `formula.rs`."""
+    factors_and_divisors = re.findall(r"\d+(?=[nf(])|(?<=/)\d+", threshold)
+    if math.prod(map(int, factors_and_divisors)) > _SCALE_MAX:
+        return False
+    return len(threshold) <= 80 and not re.search(r"\d{5}", threshold)
+
+
+class Number:
+    """A sum of multiples of n, f, quotients of those, names of processes, and a count of voters."""
+
+    __slots__ = ("_counted", "_is_name", "constant", "is_float", "terms")
+
+    def __init__(
+        self, terms: dict[str, Any], constant: Any = 0, is_float: bool = False, counted: Any = None
+    ) -> None:
+        self.terms = {term: Fraction(factor) for term, factor in terms.items() if factor}
+        self.constant = Fraction(constant)
+        #: Whether it is a `float` in a run, and not an `int`.
+        self.is_float = is_float
+        #: The `Voters` whose size the term `COUNT` is, with its version at that time.
+        self._counted = counted
+        #: Whether it is a `Process` in a run. Arithmetic on one gives a plain `int`.
+        self._is_name = False
+
+        # The formula is exact, so a run must not round. That rules out 0.1, but not 0.5.
+        if is_float and self.largest() * self._scale() > _NUMERATOR_MAX:
+            dialogue().refuse(
+                "computes with a float that a run may round, which is no short formula; use small "
+                "whole numbers, as in 2 * n // 3"
+            )
+
+    @classmethod
+    def of_process(cls, term: str) -> Number:
+        """Returns the name of a process, such as that of the sender."""
+        name = cls({term: 1})
+        name._is_name = True
+        return name
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        """Lets `isinstance` answer as it does in a run."""
+        if self._is_name:
+            return Process
+        return float if self.is_float else int
+
+    def is_only(self, term: str) -> bool:
+        """Returns true if this is the one term, such as the name of the sender."""
+        return self.terms == {term: 1} and self.constant == 0 and not self.is_float
+
+    def may_be_negative(self) -> bool:
+        """Returns false if no part of the formula is negative."""
+        has_minus = any(factor < 0 or "-" in term for term, factor in self.terms.items())
+        return has_minus or self.constant < 0
+
+    def largest(self) -> Fraction:
+        """Returns a bound on the absolute value in any group."""
+        largest = abs(self.constant)
+        for term, factor in self.terms.items():
+            largest += _largest_quotients.get(term, N_MAX) * abs(factor)
+        return largest
+
+    def _is_rounded(self) -> bool:
+        """Returns true for a float such as n / 3, whose error may show once it is multiplied."""
+        return self._scale().bit_count() > 1
+
+    def _scale(self) -> int:
+        factors = [self.constant, *self.terms.values()]
+        return math.lcm(*(factor.denominator for factor in factors))
+
+    def _plus(self, other: Any, sign: int) -> Any:
+        if _is_constant(other):
+            other = Number({}, other, type(other) is float)
+        elif type(other) is not Number:
+            if isinstance(other, numbers.Number):
+                self._refuse()
+            return NotImplemented
+
+        if self._counted and other._counted:
+            dialogue().refuse("combines the sizes of two sets; compare each with a threshold")
+        if self._is_rounded() and other._is_rounded():
+            dialogue().refuse(_IS_ROUNDED)
+
+        terms = dict(self.terms)
+        for term, factor in other.terms.items():
+            terms[term] = terms.get(term, 0) + sign * factor
+        constant = self.constant + sign * other.constant
+        is_float = self.is_float or other.is_float
+        return Number(terms, constant, is_float, self._counted or other._counted)
+
+    def _times(self, factor: Any, is_float: bool = False) -> Number:
+        terms = {term: own * factor for term, own in self.terms.items()}
+        return Number(terms, self.constant * factor, is_float, self._counted)
+
+    def __add__(self, other: Any) -> Any:
+        return self._plus(other, 1)
+
+    def __sub__(self, other: Any) -> Any:
+        return self._plus(other, -1)
+
+    def __rsub__(self, other: Any) -> Any:
+        return (-self)._plus(other, 1)
+
+    def __neg__(self) -> Any:
+        return self._times(-1, self.is_float)
+
+    def __mul__(self, factor: Any) -> Any:
+        if not _is_constant(factor):
+            self._refuse()
+        if self._is_rounded():
+            dialogue().refuse(_IS_ROUNDED)
+        return self._times(Fraction(factor), self.is_float or type(factor) is float)
+
+    __radd__ = __add__
+    __rmul__ = __mul__
+
+    def __truediv__(self, divisor: Any) -> Any:
+        if type(divisor) is not int:
+            self._refuse()
+        if self._is_rounded():
+            dialogue().refuse(_IS_ROUNDED)
+        return self._times(Fraction(1, divisor), True)
+
+    def __floordiv__(self, divisor: Any) -> Any:
+        return math.floor(self / divisor)._times(1, self.is_float)
+
+    def __floor__(self) -> Any:
+        scale = self._scale()
+        if scale == 1:
+            return self._times(1)
+        if {ME, SENDER, EACH, COUNT} & self.terms.keys():
+            self._refuse()
+
+        dividend = self._times(scale).text()
+        quotient = f"{dividend if dividend.isalnum() else f'({dividend})'}/{scale}"
+        _largest_quotients[quotient] = self.largest()
+        return Number({quotient: 1})
+
+    def __ceil__(self) -> Any:
+        scale = self._scale()
+        return math.floor(Number(self.terms, self.constant + Fraction(scale - 1, scale)))
+
+    def _compare(self, other: Any, sign: int, relation: str) -> Any:
+        """Returns whether `sign * (self - other)` is ">", ">=" or "==" to zero."""
+        difference = self._plus(other, -1)
+        if difference is NotImplemented:
+            return NotImplemented
+
+        # A name can be any number, so each result is possible.
+        if {ME, SENDER} & {*self.terms, *difference.terms} and COUNT not in difference.terms:
+            return dialogue().choose(2) == 1
+        if COUNT not in difference.terms:
+            dialogue().refuse(
+                f"compares n or f with a number that is no len of a set; {_USE_A_SET}"
+            )
+        if {ME, SENDER, EACH} & difference.terms.keys():
+            self._refuse()
+
+        # With whole numbers, x > 0 means x - 1 >= 0.
+        difference = difference._times(sign * difference._scale()) - (relation == ">")
+        voters, version = difference._counted
+        if voters.version != version:
+            dialogue().refuse("uses the len that a set had before a change; take it afterwards")
+
+        factor = int(difference.terms[COUNT])
+        rest = Number({**difference.terms, COUNT: 0}, difference.constant)
+        if relation == "==":
+            if abs(factor) != 1:
+                self._refuse()
+            return voters.has("HasExactly", rest * -factor)
+        if factor > 0:
+            return voters.has("HasAtLeast", math.ceil(rest / -factor))
+        return not voters.has("HasAtLeast", math.floor(rest / -factor) + 1)
+
+    def __ge__(self, other: Any) -> Any:
+        return self._compare(other, 1, ">=")
+
+    def __gt__(self, other: Any) -> Any:
+        return self._compare(other, 1, ">")
+
+    def __le__(self, other: Any) -> Any:
+        return self._compare(other, -1, ">=")
+
+    def __lt__(self, other: Any) -> Any:
+        return self._compare(other, -1, ">")
+
+    def __eq__(self, other: object) -> Any:
+        return self._compare(other, 1, "==")
+
+    def __bool__(self) -> bool:
+        return not self == 0
+
+    def __deepcopy__(self, _: object = None) -> Number:
+        return self
+
+    __copy__ = __deepcopy__
+
+    def text(self) -> str:
+        """Returns the formula. If it has only n and f and is whole, that is a threshold."""
+        scale = self._scale()
+        whole = self._times(scale)
+        terms = {term: int(factor) for term, factor in whole.terms.items()}
+        text = _text(terms, int(whole.constant))
+        return text if scale == 1 else f"({text})/{scale}.0"
+
+    def __hash__(self) -> NoReturn:
+        if self.is_only(ME):
+            dialogue().refuse(f"uses self.me as a key, or in a set; {_COUNT_OWN_REPLY}")
+        dialogue().refuse(f"uses a process as a key, or in a set literal; {_USE_A_SET}")
+
+    def _refuse(self, *_: object) -> NoReturn:
+        dialogue().refuse(
+            "needs the value of n, f, a name or a count. A handler may only reply to the sender, "
+            "broadcast, and compare the len of a set of senders with a linear formula in n and f"
+        )
+
+    __index__ = __int__ = __float__ = __abs__ = __round__ = __trunc__ = __pos__ = _refuse
+    __mod__ = __rmod__ = __divmod__ = __rdivmod__ = __pow__ = __rpow__ = __invert__ = _refuse
+    __rtruediv__ = __rfloordiv__ = __lshift__ = __rlshift__ = __rshift__ = __rrshift__ = _refuse
+    __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = _refuse
+    __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
+    __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse
+
+
+class _SetType(type):
+    def __call__(cls: Any, *members: Any) -> Any:
+        """Skips `__init__`, so that this can refuse a handler that calls it to empty a set."""
+        return cls.__new__(cls, *members)
+
+    def __instancecheck__(cls, thing: Any) -> bool:
+        return type(thing) is cls or isinstance(thing, builtins.set)
+
+
+class Voters(metaclass=_SetType):
+    """A set of senders. During a step this class also stands in for the name `set`."""
+
+    __slots__ = ("register", "version")
+
+    #: The prover's number for the set, or `None` if the set is empty.
+    register: int | None
+    #: The number of changes in this step.
+    version: int
+
+    def __new__(cls, *members: Any) -> Any:
+        if members:
+            return builtins.set(*members)
+        voters = object.__new__(cls)
+        voters.register = None
+        voters.version = 0
+        return voters
+
+    def __class_getitem__(cls, _: Any) -> type:
+        return cls
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return builtins.set
+
+    def _check_sender(self, member: Any) -> None:
+        dialogue().check_outside_loop()
+        if type(member) is Number and member.is_only(SENDER):
+            return
+        if type(member) is Number and member.is_only(ME):
+            dialogue().refuse(f"counts self.me in a set; {_COUNT_OWN_REPLY}")
+        dialogue().refuse(f"has something other than the sender in a set; {_USE_A_SET}")
+
+    def add(self, member: Any) -> None:
+        """Adds the sender."""
+        self._check_sender(member)
+        if self.register is None:
+            self.register = dialogue().ask("NewVoters")
+        dialogue().ask({"AddSender": self.register})
+        self.version += 1
+
+    def clear(self) -> None:
+        """Empties the set."""
+        dialogue().check_outside_loop()
+        self.register = None
+        self.version += 1
+
+    def __contains__(self, member: Any) -> bool:
+        self._check_sender(member)
+        return self.register is not None and dialogue().ask({"HasSender": self.register})
+
+    def __bool__(self) -> bool:
+        return self.register is not None
+
+    def has(self, question: str, threshold: Number) -> bool:
+        """Asks the prover how the size of the set compares with a whole number."""
+        text = threshold.text()
+        if not _is_short(text):
+            dialogue().refuse("has a threshold that is no short formula in small whole numbers")
+
+        register = dialogue().ask("NewVoters") if self.register is None else self.register
+        return bool(dialogue().ask({question: [register, text]}))
+
+    def _refuse(self, *_: object) -> NoReturn:
+        dialogue().refuse(
+            "looks into a set of senders, or copies it. A handler may only empty such a set, add "
+            "the sender, test for the sender, and compare its len with a formula in n and f"
+        )
+
+    def __iter__(self) -> Iterator[Any]:
+        self._refuse()
+
+    __len__ = __eq__ = __ne__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = _refuse
+    __or__ = __ror__ = __and__ = __rand__ = __sub__ = __rsub__ = __xor__ = __rxor__ = _refuse
+    __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
+    __init__ = __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse
+
+
+def length(thing: Any) -> Any:
+    """Stands in for `len`."""
+    if type(thing) is Voters:
+        return Number({COUNT: 1}, counted=(thing, thing.version))
+    return len(thing)
