@@ -65,7 +65,7 @@ def _load(reference: str, name: str, arguments: list[str]) -> Subject:
 
     # The engines write a certificate before the subject sees their verdict.
     if arguments[:1] == ["prove"] or "--certificate" in words:
-        subject.inspection.sources.require_for_certificate()
+        subject.design.inspection.sources.require_for_certificate()
     return subject
 
 

@@ -75,6 +75,11 @@ class NeedsReplay(ProtocolError):
     #: The name of the role whose step has raised it, if a step has.
     role: str | None = None
 
+    @property
+    def place(self) -> Place | None:
+        """The line that needs the replay, if it is known."""
+        return (self.filename, self.lineno) if self.filename and self.lineno else None
+
 
 class NeedsNumbers(NeedsReplay):
     """Replayed code needs the number of a time, so the check starts again with numbers."""

@@ -17,6 +17,7 @@ import fakeredis
 import redis.asyncio
 
 from quorate._api.waits import running
+from quorate._errors import ProtocolError
 from quorate._execution.stacks import running_place
 from quorate._virtual.worlds import unobserved
 
@@ -196,7 +197,9 @@ class _Socket:
 
 
 def _refuse(message: str) -> None:
-    running.get().step.refuse(message, running_place())
+    tasks = running.get()
+    assert tasks is not None, "only a handler uses a connection"
+    tasks.refuse(message, running_place(), ProtocolError)
 
 
 def connect(client: redis.asyncio.Redis, server: Any) -> redis.asyncio.Redis:

@@ -89,7 +89,7 @@ impl Call {
     }
 }
 
-/// What a handler has read besides its state and its arguments, as a bit set. `_api/classes.py`
+/// What a handler has read besides its state and its arguments, as a bit set. `_api/step.py`
 /// sets the same bits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Reads(pub(crate) u64);
@@ -119,7 +119,7 @@ impl Reads {
     }
 
     /// Returns true if the message of this sender was looked up. For a sender beyond the last bit,
-    /// `_api/classes.py` sets [`Self::INBOX`] instead.
+    /// `_api/step.py` sets [`Self::INBOX`] instead.
     pub(crate) fn has_sender(self, sender: Process) -> bool {
         self.has(1u64.checked_shl(Self::FIRST_SENDER + u32::from(sender.0)).unwrap_or(0))
     }

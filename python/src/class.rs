@@ -10,7 +10,7 @@
 //! - After a proof, the library *doubts* each assumption: it checks again without it.
 //!
 //! Before a verdict is returned, the Python side audits its steps, and each run that is shown is
-//! repeated on plain Python objects (`_execution/compiled/plain_run.py`).
+//! repeated on plain Python objects (`ShownRun` of `_execution/driver.py`).
 
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -19,7 +19,9 @@ use std::sync::{Arc, Mutex, Once, Weak, mpsc};
 use std::time::Duration;
 
 use pyo3::prelude::*;
+use pyo3::types::{PyDict, PyFrozenSet};
 use quorate::ballot_certificate::{CertificateFile, Verified};
+use quorate::internal::NEVER;
 use quorate::internal::{Resources, ask_unwatched, replay_within, watched};
 use quorate::kernel::{Assumption, Timing};
 use quorate::prelude::Max;
@@ -31,7 +33,7 @@ use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Stop
 use quorate_checker::StopReason;
 use quorate_terminal::command_error::exit;
 
-use crate::codec::{MESSAGES, OrderObserved};
+use crate::codec::MESSAGES;
 use crate::confinement::{confined, unconfined};
 use crate::entry::entry;
 use crate::failure::Failure;
@@ -106,6 +108,38 @@ pub(crate) fn in_session<T>(
     }
 }
 
+/// A field of `Choices` in `_retry.py`, of those that the question or the engines decide.
+enum Choice {
+    Conditions(Vec<String>),
+    Fifo,
+    OrderedMessages,
+    Assumed(Assumption),
+    ItsSize,
+    WholeProcesses,
+}
+
+impl Choice {
+    fn as_keywords<'py>(&self, py: Python<'py>) -> PyResult<Bound<'py, PyDict>> {
+        let keywords = PyDict::new(py);
+        match self {
+            Self::Conditions(texts) => {
+                keywords.set_item("conditions", PyFrozenSet::new(py, texts)?)
+            }
+            Self::Fifo => keywords.set_item("is_fifo", true),
+            Self::OrderedMessages => {
+                keywords.set_item("ordered", PyFrozenSet::new(py, [MESSAGES])?)
+            }
+            Self::Assumed(rule) => {
+                let index = Assumption::ALL.iter().position(|known| known == rule);
+                keywords.set_item("assumed", PyFrozenSet::new(py, index)?)
+            }
+            Self::ItsSize => keywords.set_item("needs_its_size", true),
+            Self::WholeProcesses => keywords.set_item("needs_whole_processes", true),
+        }?;
+        Ok(keywords)
+    }
+}
+
 /// A class under test, for one question. Its methods are called without Python's lock.
 pub(crate) struct Class {
     pub(crate) session: Arc<Session>,
@@ -154,8 +188,9 @@ impl Class {
             return Err(Error::question(text).into());
         }
 
-        let required = &question.subject.require;
-        Python::attach(|py| self.subject.call_method1(py, "note_conditions", (required,)))?;
+        let mut catalogue = catalogue.clone();
+        let required = question.subject.require.iter().filter(|name| name.starts_with(NEVER));
+        self.choose(&mut catalogue, Choice::Conditions(required.cloned().collect()))?;
 
         self.session.must_be_finite.store(question.method == Method::Check, Ordering::Relaxed);
         // Handlers take turns on Python's lock, so more threads seldom help.
@@ -168,11 +203,10 @@ impl Class {
         }
 
         // A script may name a lie by a number that exists only if dicts have their order.
-        let mut catalogue = catalogue.clone();
         let is_numbered =
             |event: &Event| matches!(event, Event::Lie { content: Lie::Index(_), .. });
         if question.script.iter().any(is_numbered) {
-            self.keep_order(&mut catalogue, vec![MESSAGES.into()])?;
+            self.choose(&mut catalogue, Choice::OrderedMessages)?;
         }
 
         // The watchdog of the engines counts real time. A grade must not depend on the load, so
@@ -198,7 +232,7 @@ impl Class {
     /// attempt may have shown that it is.
     fn fitted_to_replay(&self, question: &Question) -> quorate::Result<Question> {
         let facts =
-            Python::attach(|py| self.subject.call_method0(py, "limits_of_replay")?.extract(py));
+            Python::attach(|py| self.subject.call_method0(py, "limits_of_executors")?.extract(py));
         let (why_replayed, why_sampled): (Option<String>, Option<String>) =
             facts.map_err(|error: PyErr| Error::Defect(error.to_string()))?;
 
@@ -244,7 +278,7 @@ impl Class {
         confined(|| self.finished(self.verify_here(catalogue, file)))?
     }
 
-    /// Verifies a certificate, and begins anew whenever further dicts turn out to need their order.
+    /// Verifies a certificate, and begins anew whenever the subject asks for that.
     fn verify_here(
         &self,
         catalogue: &Catalogue,
@@ -254,15 +288,13 @@ impl Class {
         loop {
             let answer = in_session(&self.session, || file.verify(&catalogue));
             let Err(failure @ Failure::Python(_)) = &answer else { return answer };
-            let Some(holders) = self.needing_order(failure) else { return answer };
-            if !self.keep_order(&mut catalogue, holders)? {
+            if !self.retry_after(&mut catalogue, failure)? {
                 return answer;
             }
         }
     }
 
-    /// Does `work`, and begins anew whenever further dicts turn out to need their order, or a class
-    /// turns out to be impossible to check without an assumption.
+    /// Does `work`, and begins anew whenever it fails in a way that a further choice may avoid.
     fn answer(
         &self,
         mut catalogue: Catalogue,
@@ -272,7 +304,7 @@ impl Class {
     ) -> Result<(Verdict, Vec<String>), Failure> {
         // On FIFO links, the order in which a handler sends its messages must not be ignored.
         if is_fifo {
-            Python::attach(|py| self.subject.setattr(py, "is_fifo", true))?;
+            self.choose(&mut catalogue, Choice::Fifo)?;
         }
 
         let mut abandoned = Vec::new();
@@ -289,26 +321,25 @@ impl Class {
             };
             abandoned.extend(jobs);
 
-            if let Some(holders) = self.needing_order(failure) {
-                if !self.keep_order(&mut catalogue, holders)? {
-                    return answer;
-                }
-            } else if let Some(rule) = doubted
-                && is_refusal(failure)
-            {
+            if self.retry_after(&mut catalogue, failure)? {
+                continue;
+            }
+
+            let must_be_finite = self.session.must_be_finite.load(Ordering::Relaxed);
+            let choice = match (failure, doubted) {
+                (Failure::Library(Error::Unfinished(_) | Error::Defect(_)), _) => return answer,
+                // A script or a trace may name a message with a dict that is not sorted.
+                (Failure::Library(_), _) if !must_be_finite => Choice::OrderedMessages,
+                _ if !is_refusal(failure) => return answer,
                 // The class was refused only in a model that it has not asked for.
-                self.assume(&mut catalogue, rule)?;
-            } else if was_smaller && is_refusal(failure) {
+                (_, Some(rule)) => Choice::Assumed(rule),
                 // A class that names its size need not work with fewer processes.
-                Python::attach(|py| self.subject.setattr(py, "has_smaller_cases", false))?;
-                self.session.resume();
-                catalogue.add(self.entry()?);
-            } else if was_combined && is_refusal(failure) {
+                _ if was_smaller => Choice::ItsSize,
                 // If a real run is to blame, the refusal comes again.
-                Python::attach(|py| self.subject.setattr(py, "is_separable", false))?;
-                self.session.resume();
-                catalogue.add(self.entry()?);
-            } else {
+                _ if was_combined => Choice::WholeProcesses,
+                _ => return answer,
+            };
+            if !self.choose(&mut catalogue, choice)? {
                 return answer;
             }
         }
@@ -324,11 +355,16 @@ impl Class {
         let verdict = self.supervised(|| work(catalogue))?;
         // A failure from here on is not due to an assumption that was dropped.
         *lock(&self.session.doubted) = None;
-        let notes = self.conclude(&verdict)?;
+        let mut notes = self.conclude(&verdict)?;
 
+        let mut traceback = None;
         if let Some(trace) = verdict.trace() {
-            self.repeat(catalogue, trace, resources)?;
+            traceback = self.repeat(catalogue, trace, resources)?;
         }
+        Python::attach(|py| self.subject.setattr(py, "traceback", &traceback))?;
+        notes.extend(traceback);
+        notes.extend(self.explain_size(&verdict)?);
+
         for note in &verdict.notes {
             if let Note::Reached { trace: Some(trace), .. } = note {
                 self.repeat(catalogue, trace, resources)?;
@@ -337,36 +373,27 @@ impl Class {
         Ok((verdict, notes))
     }
 
-    /// Renews the entry, so that a rule is assumed and no longer doubted.
-    fn assume(&self, catalogue: &mut Catalogue, rule: Assumption) -> PyResult<()> {
-        let index = Assumption::ALL.iter().position(|known| *known == rule);
-        Python::attach(|py| self.subject.call_method1(py, "assume", (index,)))?;
-
-        self.session.resume();
-        catalogue.add(self.entry()?);
-        Ok(())
-    }
-
-    /// Returns the holders of the dicts whose order may avoid a failure, or `None` if no order can.
-    ///
-    /// The list is empty if a predicate has asked for an attribute that it was not given.
-    fn needing_order(&self, failure: &Failure) -> Option<Vec<String>> {
-        match failure {
-            Failure::Python(error) => Python::attach(|py| {
-                error.value(py).cast::<OrderObserved>().ok()?.getattr("args").ok()?.extract().ok()
-            }),
-            Failure::Library(Error::Unfinished(_) | Error::Defect(_)) => None,
-            Failure::Library(_) if self.session.must_be_finite.load(Ordering::Relaxed) => None,
-            // A script or a trace may name a message with a dict that is not sorted.
-            Failure::Library(_) => Some(vec![MESSAGES.into()]),
-        }
-    }
-
-    /// Renews the entry, so that these holders keep their order. Returns false if they did before.
-    fn keep_order(&self, catalogue: &mut Catalogue, holders: Vec<String>) -> PyResult<bool> {
+    /// Begins an attempt with one more choice. Returns false if it has been made before.
+    fn choose(&self, catalogue: &mut Catalogue, choice: Choice) -> PyResult<bool> {
         let is_new = Python::attach(|py| {
-            self.subject.call_method1(py, "keep_order", (holders,))?.is_truthy(py)
+            self.subject
+                .call_method(py, "choose", (), Some(&choice.as_keywords(py)?))?
+                .is_truthy(py)
         })?;
+        self.renew(catalogue, is_new)
+    }
+
+    /// Begins the attempt that a `Retry` of the package asks for. Returns false for other failures.
+    fn retry_after(&self, catalogue: &mut Catalogue, failure: &Failure) -> PyResult<bool> {
+        let Failure::Python(error) = failure else { return Ok(false) };
+        let is_new = Python::attach(|py| {
+            self.subject.call_method1(py, "retry_after", (error.value(py),))?.is_truthy(py)
+        })?;
+        self.renew(catalogue, is_new)
+    }
+
+    /// Replaces the entry, with all its cached steps, if the subject's attempt `is_new`.
+    fn renew(&self, catalogue: &mut Catalogue, is_new: bool) -> PyResult<bool> {
         if is_new {
             self.session.resume();
             catalogue.add(self.entry()?);
@@ -392,15 +419,16 @@ impl Class {
         }
     }
 
-    /// Repeats a run on plain Python objects. It fails if they take any other step.
+    /// Repeats a run on plain Python objects. It fails if they take any other step. Returns the
+    /// traceback of the run's exception, if it has one.
     fn repeat(
         &self,
         catalogue: &Catalogue,
         trace: &Trace,
         resources: &Resources,
-    ) -> Result<(), Failure> {
+    ) -> Result<Option<String>, Failure> {
         let run = Python::attach(|py| {
-            py.import("quorate._execution.compiled.plain_run")?.call_method0("PlainRun").map(Bound::unbind)
+            py.import("quorate._execution.driver")?.call_method0("ShownRun").map(Bound::unbind)
         })?;
 
         // While it is set, the table of steps hands it each step that the replay takes.
@@ -418,21 +446,22 @@ impl Class {
 
         // A handler that does not return may keep Python's lock for ever.
         let may_be_stuck = matches!(repeated, Err(Failure::Library(_)));
+        let mut traceback = None;
         if let Some(run) = run
             && !may_be_stuck
         {
-            Python::attach(|py| run.call_method0(py, "close"))?;
+            traceback = Python::attach(|py| {
+                run.call_method0(py, "close")?;
+                run.getattr(py, "traceback")?.extract(py)
+            })?;
         }
-        repeated.map(drop)
+        repeated.map(|_| traceback)
     }
 
     /// Lets the subject audit what a verdict rests on. Returns the notes that only a class has.
     fn conclude(&self, verdict: &Verdict) -> PyResult<Vec<String>> {
-        let raised =
-            verdict.requirements.iter().find(|judged| judged.required.name == "no-exception");
-        let because = raised.and_then(|judged| Some(&judged.witness.as_ref()?.because));
         self.refuse_ignored_delay(verdict)?;
-        let facts = (verdict.outcome.word(), self.session.largest_counter(), because);
+        let facts = (verdict.outcome.word(), self.session.largest_counter());
         let notes_of_subject: Vec<String> =
             Python::attach(|py| self.subject.call_method1(py, "conclude", facts)?.extract(py))?;
 
@@ -447,7 +476,6 @@ impl Class {
             notes.push(format!("In Python, {translation}."));
         }
         notes.extend(notes_of_subject);
-        notes.extend(self.explain_size(verdict)?);
         Ok(notes)
     }
 
@@ -481,8 +509,7 @@ impl Class {
             return Ok(None);
         };
         Python::attach(|py| {
-            let explain = py.import("quorate._check.too_many_states")?.getattr("explain")?;
-            explain.call1((&self.subject, n, is_timed, counts))?.extract()
+            self.subject.call_method1(py, "explain_size", (n, is_timed, counts))?.extract(py)
         })
     }
 
@@ -494,7 +521,9 @@ impl Class {
         let (sender, raised) = mpsc::channel();
         let text = why.clone();
         let cancel = |py: Python<'_>| {
-            py.import("quorate._check.supervision")?.call_method1("refuse_endless", (text,)).map(drop)
+            py.import("quorate._check.supervision")?
+                .call_method1("refuse_endless", (text,))
+                .map(drop)
         };
         std::thread::spawn(move || sender.send(Python::attach(cancel)));
         match raised.recv_timeout(LOCK_TIMEOUT) {

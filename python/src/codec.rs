@@ -23,12 +23,6 @@ use crate::tree::{Class, Kind, Tree};
 
 create_exception!(_core, Aliased, PyException, "A mutable object, the argument, occurs twice.");
 create_exception!(_core, TooDeep, PyException, "An object is nested too deeply, or in itself.");
-create_exception!(
-    _core,
-    OrderObserved,
-    PyException,
-    "The dicts of these holders need their order."
-);
 
 /// The holder of all that is in no attribute, such as a message. See `_freezing/orders.py`.
 pub(crate) const MESSAGES: &str = "";

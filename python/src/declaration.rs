@@ -19,8 +19,9 @@ use crate::codec::Frozen;
 use crate::statics::leak;
 use crate::tree::Tree;
 
-/// What a Python class declares. `_design/declaration.py` has checked it.
+/// A Python class as `_check/description.py` describes it. The package has checked it.
 #[derive(FromPyObject)]
+#[pyo3(from_item_all)]
 pub(crate) struct Declaration {
     name: String,
     title: String,
@@ -95,8 +96,8 @@ pub(crate) struct Declaration {
     /// Whether a proof for all ballots may divide a process by those footprints.
     pub(crate) is_separable: bool,
     pub(crate) lemmas: Vec<Property>,
-    /// Maps n, f, the numbers of values and of rounds, the settings, and the fields of a `Model` of
-    /// `_execution/handlers.py`, to a `Driver`.
+    /// Maps n, f, the numbers of values and of rounds, the settings, and the fields of a `Network`
+    /// of `_execution/handlers.py`, to a `Driver`.
     pub(crate) driver: Py<PyAny>,
 }
 
@@ -127,8 +128,9 @@ impl Point {
     }
 }
 
-/// A `RoleClass` of `_api/roles.py`.
+/// A `RoleClass` of `_design/role_classes.py`.
 #[derive(FromPyObject)]
+#[pyo3(from_item_all)]
 pub(crate) struct Role {
     pub(crate) name: String,
     singular: String,
@@ -146,7 +148,7 @@ pub(crate) struct Role {
     pub(crate) takes_only_replies: bool,
 }
 
-/// The durable attributes that `_execution/compiled/tasks.py` adds to a process: the number of its
+/// The durable attributes that `_api/remote_calls.py` adds to a process: the number of its
 /// boots, and its requests.
 const DURABLE: [&str; 2] = ["(incarnation)", "(requests)"];
 
@@ -183,8 +185,9 @@ impl Role {
 pub(crate) const EACH: Parameter =
     Parameter { key: "each", values: &["1"], text: "how often each process is given its value" };
 
-/// A `Property` of `_execution/predicates.py`.
+/// A `Predicate` of `_design/predicates.py`, with its `Evaluator`.
 #[derive(FromPyObject)]
+#[pyo3(from_item_all)]
 pub(crate) struct Property {
     pub(crate) name: String,
     pub(crate) text: Option<String>,
@@ -213,8 +216,8 @@ pub(crate) fn is_of_model(key: &str) -> bool {
 }
 
 impl Declaration {
-    /// Returns the bit of an attribute in a footprint, as `_execution/footprints.py` has it. The
-    /// last bit stands for all attributes that have none of their own.
+    /// Returns the bit of an attribute in a footprint, as `bits_of` in `_analysis/tables.py` has
+    /// it. The last bit stands for all attributes that have none of their own.
     pub(crate) fn variable(&self, name: &Tree) -> u64 {
         let last = Footprint::VARIABLES as usize - 1;
         let index = self.variables.iter().position(|variable| variable == name.text());

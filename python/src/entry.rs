@@ -47,9 +47,9 @@ struct Subject {
     declaration: Arc<Declaration>,
 }
 
-/// The fields of a `Model` of `_execution/handlers.py`: whether replies repeat, processes restart,
-/// retries are merged and timing is synchronous, the number of requests that may be made again, and
-/// whether a replayed process gets several requests.
+/// The fields of a `Network` of `_execution/handlers.py`: whether replies repeat, processes
+/// restart, retries are merged and timing is synchronous, the number of requests that may be made
+/// again, and whether a replayed process gets several requests.
 type Model = (bool, bool, bool, bool, u64, bool);
 
 /// Returns what the handlers of a class must know of the fault model of a setup.
@@ -161,13 +161,14 @@ pub(crate) fn entry(
     session: &Arc<Session>,
     subject: &Bound<'_, PyAny>,
 ) -> PyResult<CatalogueEntry> {
-    let properties = subject.getattr("properties")?.extract()?;
-    let extract: Option<Py<PyAny>> = subject.getattr("automaton")?.extract()?;
-    let anonymous: Option<Py<PyAny>> = subject.getattr("anonymous")?.extract()?;
-    let bounds_met = subject.getattr("bounds_met")?.unbind();
-    let sqlite_roles = subject.getattr("sqlite_roles")?.unbind();
-    let subclasses = subject.getattr("names_of_subclasses")?.unbind();
-    let declaration: Arc<Declaration> = Arc::new(subject.extract()?);
+    let described = subject.call_method0("description")?;
+    let properties = described.get_item("properties")?.extract()?;
+    let extract: Option<Py<PyAny>> = described.get_item("automaton")?.extract()?;
+    let anonymous: Option<Py<PyAny>> = described.get_item("anonymous")?.extract()?;
+    let bounds_met = described.get_item("bounds_met")?.unbind();
+    let sqlite_roles = described.get_item("sqlite_roles")?.unbind();
+    let subclasses = described.get_item("names_of_subclasses")?.unbind();
+    let declaration: Arc<Declaration> = Arc::new(described.extract()?);
     let subject = Subject { session: Arc::clone(session), declaration: Arc::clone(&declaration) };
 
     let make = match declaration.problem.as_str() {
@@ -199,12 +200,12 @@ pub(crate) fn entry(
             REPLAYED_HANDLER_COST / if declaration.is_only_sampled { 4 } else { 1 };
         entry.own_bounds = Some(OwnBounds(Arc::new(move || {
             let phrases = Python::attach(|py| bounds_met.call0(py)?.extract(py));
-            phrases.expect("`Subject.bounds_met` only sorts some strings")
+            phrases.expect("`bounds_met` only sorts some strings")
         })));
         entry.databases = Some(Databases {
             roles: Arc::new(move || {
                 let names = Python::attach(|py| sqlite_roles.call0(py)?.extract(py));
-                names.expect("`Subject.sqlite_roles` only sorts some strings")
+                names.expect("`sqlite_roles` only sorts some strings")
             }),
             are_declared_serializable: declaration.assumes_serializable,
         });

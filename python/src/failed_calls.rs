@@ -14,7 +14,7 @@ use crate::tree::Tree;
 const BREAKS: &str = "connection breaks during ";
 
 /// Returns the number and the method of a call, if the message is a `Request` of
-/// `_execution/compiled/tasks.py` that can fail. One without a number wants no reply, so its caller
+/// `_api/remote_calls.py` that can fail. One without a number wants no reply, so its caller
 /// cannot see it fail.
 fn call_of<'t, Q: PythonProblem>(
     message: &'t Tree,

@@ -128,7 +128,7 @@ fn run_quorate_test(py: Python<'_>, arguments: Vec<OsString>) -> u8 {
 #[pymodule]
 mod _core {
     #[pymodule_export]
-    use super::codec::{Aliased, Codec, Frozen, OrderObserved, TooDeep};
+    use super::codec::{Aliased, Codec, Frozen, TooDeep};
     #[pymodule_export]
     use super::confinement::{call_confined, has_tried_to_connect, is_confined, take_refused_call};
     #[pymodule_export]

@@ -43,15 +43,15 @@ const TICKS_PER_MS: u64 = 1_000;
 const ACTION: &str = "#action";
 
 /// The attribute that names the actions by which waiting handlers go on, as in
-/// `_execution/compiled/tasks.py`.
+/// `_api/remote_calls.py`.
 const RESUMABLE: &str = "(resumable)";
 
 /// The attribute that names the actions which may never be taken, as in
-/// `_execution/replay/executor.py`.
+/// `_execution/replay/states.py`.
 const OPTIONAL: &str = "(optional)";
 
 /// The attribute of a replayed process that has left the bounds of a search, as in
-/// `_execution/replay/executor.py`.
+/// `_execution/replay/states.py`.
 const BEYOND_BOUNDS: &str = "(beyond bounds)";
 
 /// The attributes with what each handler waits for, and with the calls that have timed out.

@@ -62,7 +62,7 @@ impl Sequential for Object {
         let Some(effects) = self.effects(Handler::Operation, arguments) else { return Tree::None };
 
         let [state, result] = effects.children() else {
-            unreachable!("`_execution/driver.py` returns the object and the result");
+            unreachable!("`_execution/sequential.py` returns the object and the result");
         };
         self.state = state.clone();
         result.with_plain_ints()

@@ -66,7 +66,7 @@ pub(crate) struct Session {
     pub(crate) has_combined_states: AtomicBool,
     /// The values that the steps have produced, by the number of processes in the group.
     pub(crate) varieties: Mutex<BTreeMap<u16, Variety>>,
-    /// While a run is repeated, the `PlainRun` of `_execution/compiled/plain_run.py` that gets each
+    /// While a run is repeated, the `ShownRun` of `_execution/driver.py` that gets each
     /// of its steps.
     pub(crate) plain_run: Mutex<Option<Arc<Py<PyAny>>>>,
     /// For each attribute, the different values of its greatest number.

@@ -114,7 +114,7 @@ pub(crate) fn raise(text: &str) -> ! {
 /// reads, the bytes of the points, and the footprint.
 type Returned = (Py<Frozen>, Py<Frozen>, Vec<Draw>, Option<String>, u64, Vec<u8>, Traced);
 
-/// A `Footprint` of `_execution/driver.py`: the variables read and set, the keys of tables if any
+/// A `Footprint` of `_execution/executor.py`: the variables read and set, the keys of tables if any
 /// were used, and whether a whole table was read.
 type Traced = (u64, u64, Option<Py<Frozen>>, bool);
 
@@ -316,7 +316,7 @@ impl StepTable {
         self.session.call(ask).unwrap_or_default()
     }
 
-    /// Returns the fields of a `Call` of `_execution/handlers.py`.
+    /// Returns the fields of a `Call` of `_execution/executor.py`.
     fn for_python<'py>(py: Python<'py>, call: &Call) -> PyResult<Bound<'py, PyTuple>> {
         let (name, round) = match call.handler {
             Handler::Start => (intern!(py, "start"), 0),

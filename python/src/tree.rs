@@ -23,7 +23,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::statics::{leak, leak_list};
 
-/// The key of the class `CallNumber` of `_execution/compiled/tasks.py`.
+/// The key of the class `CallNumber` of `_api/remote_calls.py`.
 const CALL_NUMBER: &str = "(number)";
 
 /// A frozen Python value. Types are kept exactly, so `1`, `True` and `Value(1)` differ.
@@ -143,7 +143,7 @@ struct NodeData {
 pub(crate) struct Summary {
     pub(crate) has_processes: bool,
     pub(crate) has_values: bool,
-    /// Whether it holds a `CallNumber` of `_execution/compiled/tasks.py`.
+    /// Whether it holds a `CallNumber` of `_api/remote_calls.py`.
     has_call_numbers: bool,
     pub(crate) has_instants: bool,
     /// The number of nodes, leaves included.
@@ -586,7 +586,7 @@ impl Tree {
         (class.key == "(keyword)").then(|| (name.text(), value))
     }
 
-    /// Writes a `Request` of `_execution/compiled/tasks.py` as `get(x)`, and its `Reply` as `get
+    /// Writes a `Request` of `_api/remote_calls.py` as `get(x)`, and its `Reply` as `get
     /// returns 1`.
     fn call_term(&self) -> Option<Term> {
         let [Self::Class(class), content] = self.children() else { return None };

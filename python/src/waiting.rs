@@ -10,7 +10,7 @@ use crate::tree::Tree;
 pub(crate) const FRAMES: &str = "(frames)";
 
 /// The attribute with the name of the history of a replayed process, as in
-/// `_execution/replay/executor.py`.
+/// `_execution/replay/states.py`.
 pub(crate) const HISTORY: &str = "(history)";
 
 /// What the names of the compiler's own variables begin with, as in `_coroutines/control_flow.py`.

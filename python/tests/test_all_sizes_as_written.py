@@ -230,7 +230,8 @@ def test_a_handler_that_is_not_anonymous_is_refused_with_the_reason(write, story
 
 def machine_of(write, *replacements):
     """Returns the machine of a changed Paxos, or the reason why it has none."""
-    return Subject(load(str(write(changed(replacements))), None), "it").anonymous(2, [])
+    subject = Subject(load(str(write(changed(replacements))), None), "it")
+    return subject.description()["anonymous"](2, [])
 
 
 @pytest.mark.parametrize("name", ["__setattr__", "__getattribute__", "__delattr__"])

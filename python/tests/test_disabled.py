@@ -18,8 +18,8 @@ from conftest import ROOT, python_blocks, seeds, sized
 
 import quorate as q
 from quorate._check.loading import load
-from quorate._design.declaration import ASSUMPTIONS
-from quorate._execution.predicates import Property
+from quorate._design.assumptions import ASSUMPTIONS
+from quorate._execution.predicates import Evaluator
 
 DESIGNS = ROOT / "python" / "tests" / "cases" / "designs"
 PREDICATE = re.compile(r"invariant|leads_to|eventually_always|reachable|is_final")
@@ -110,17 +110,19 @@ def interrupted_after(seconds):
 def exercised(monkeypatch):
     """Collects the names of the requirements that have had something to judge."""
     names, views = set(), collections.defaultdict(set)
-    evaluate, respond = Property.evaluate, q.Protocol.respond
+    evaluate, respond = Evaluator.evaluate, q.Protocol.respond
 
     def watched(self, n, f, settings, who, view, *answers):
         result = evaluate(self, n, f, settings, who, view, *answers)
         views[self, who].add(view)
         is_asked = result[0][0]
-        if is_asked and (self.kind in ("leads_to", "is_final") or len(views[self, who]) > 1):
-            names.add(self.name)
+        if is_asked and (
+            self.predicate.kind in ("leads_to", "is_final") or len(views[self, who]) > 1
+        ):
+            names.add(self.predicate.name)
         return result
 
-    monkeypatch.setattr(Property, "evaluate", watched)
+    monkeypatch.setattr(Evaluator, "evaluate", watched)
     monkeypatch.setattr(
         q.Protocol, "respond", lambda *it: names.add("linearizability") or respond(*it)
     )

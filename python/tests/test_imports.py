@@ -14,6 +14,7 @@ LAYERS = [
     "_printable",
     "_source",
     "_errors",
+    "_retry",
     "_api",
     "_virtual",
     "_freezing",
@@ -77,3 +78,20 @@ def test_only_the_reader_reads_source_and_bytecode():
         if parses or libraries & {"dis", "linecache", "tokenize"}:
             readers.add(module)
     assert readers == {"_source.bytecode", "_source.files", "_source.places"}
+
+
+def test_only_the_executors_and_one_reader_of_designs_ask_which_roles_are_replayed():
+    asks = re.compile(r"\.(replayed|with_floats|sampled)\b(?! import)|\bReplayExecutor\b")
+    askers = {module for module, text in TEXTS.items() if asks.search(text)}
+    outside = {module for module in askers if not module.startswith("_execution.replay.")}
+    assert outside == {"_design.replayed_roles", "_execution.executors", "_execution.runtime"}
+
+
+def test_each_module_that_a_text_names_exists():
+    names = {path.relative_to(PACKAGE).as_posix() for path in PACKAGE.rglob("*.py")}
+    files = [*PACKAGE.rglob("*.py"), *(ROOT / "python" / "src").rglob("*.rs")]
+    files += [ROOT / "ARCHITECTURE.md", *(ROOT / "docs" / "decisions").glob("*.md")]
+    for file in files:
+        text = file.read_text(encoding="utf-8")
+        named = set(re.findall(r"`(?:python/quorate/)?(_[a-z][\w/]*\.py)`", text))
+        assert named <= names, file

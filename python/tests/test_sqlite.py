@@ -136,9 +136,9 @@ def test_each_role_that_has_opened_a_database_is_known_after_the_search():
             await self.lazy.ask()
 
     subject = Subject(Mixed, "Mixed")
-    assert subject.sqlite_roles() == []
+    assert subject.description()["sqlite_roles"]() == []
     ask("check", subject, {})
-    assert subject.sqlite_roles() == ["bare", "db", "lazy"]
+    assert subject.description()["sqlite_roles"]() == ["bare", "db", "lazy"]
 
 
 #: Designs that fail on PostgreSQL: the tables, and a statement that only one caller may win.

@@ -62,8 +62,11 @@ class Reaction(enum.Enum):
     CATCHES = enum.auto()
 
 
-def reaction_to_failed_calls(inspection: Inspection, has_replay: bool) -> Reaction:
-    """Returns the strongest reaction that the code which handlers can reach seems to have."""
+def reaction_to_failed_calls(inspection: Inspection, runs_clients: bool) -> Reaction:
+    """Returns the strongest reaction that the code which handlers can reach seems to have.
+
+    It `runs_clients` if the code of a package may make a call.
+    """
     first_lines: dict[str, set[int]] = {}
     for function in inspection.functions:
         code = function.__code__
@@ -80,7 +83,7 @@ def reaction_to_failed_calls(inspection: Inspection, has_replay: bool) -> Reacti
     if has_other_name or has_retries or _has_handler(nodes):
         return Reaction.CATCHES
     # The code of packages is not read, and clients such as redis-py try again by default.
-    if (has_replay and inspection.uses_packages) or any(map(_goes_on, nodes)):
+    if runs_clients or any(map(_goes_on, nodes)):
         return Reaction.GOES_ON
     return Reaction.NONE
 

@@ -285,13 +285,14 @@ class Inspection:
         self._visited: dict[int, Any] = {}
         #: The classes whose members have been visited.
         self._bases: set[type] = set()
-        self._is_replayed = False
+        #: Whether the code that is being visited may go beyond what the compiler takes.
+        self._allows_any_code = False
         for root in compiled:
             self._visit_all(root, Use("", getattr(root, "__name__", "a role"), ("", 0)))
         #: The functions that a process may run which is not replayed.
         self.compiled_functions = set(self.functions)
 
-        self._is_replayed = True
+        self._allows_any_code = True
         for root in replayed:
             self._visit_all(root, Use("", getattr(root, "__name__", "a role"), ("", 0)))
 
@@ -517,7 +518,7 @@ class Inspection:
                 return
             message = f"The cache of {code.co_name} is state that all processes share."
             place = (code.co_filename, code.co_firstlineno)
-            if not self._is_replayed:
+            if not self._allows_any_code:
                 raise NeedsReplay(f"{message} Remove it: no step is computed twice.", place)
             if not can_copy_cache(thing):
                 raise ProtocolError(f"{message} {_KEEP}", place)
@@ -535,7 +536,7 @@ class Inspection:
                 yield tuple(thing.keywords.values()), use
 
         elif cls is contextvars.ContextVar:
-            if not self._is_replayed:
+            if not self._allows_any_code:
                 message = f"{use.function} uses {use.name}, whose value is not a part of any state."
                 raise NeedsReplay(f"{message} {_KEEP}", use.place)
             # Each process begins with the value from before the check, and so all share that.
@@ -602,7 +603,7 @@ class Inspection:
         for name, advice in _BUILTINS.items():
             if thing is getattr(builtins, name) and use.function != "__hash__":
                 self.uses_identity = True
-                if not self._is_replayed:
+                if not self._allows_any_code:
                     raise NeedsReplay(f"{use.function} uses {name}. {advice}", use.place)
 
         modules: list[Any]
@@ -628,7 +629,7 @@ class Inspection:
             forbidden = _forbidden_module(module)
             self.uses_asyncio |= forbidden in ("asyncio", "_asyncio")
             self.uses_clock |= forbidden in ("time", "datetime", "_datetime")
-            if forbidden and not self._is_replayed:
+            if forbidden and not self._allows_any_code:
                 message = f"{use.function or use.name} uses {forbidden.lstrip('_')}."
                 raise NeedsReplay(f"{message} {_MODULES[forbidden]}", use.place)
 
@@ -746,7 +747,7 @@ class Inspection:
                     return
 
         self.uses_identity = True
-        if not self._is_replayed:
+        if not self._allows_any_code:
             message = "A state is copied between steps, so `is` cannot tell its parts apart."
             raise NeedsReplay(f"{message} Write == or !=.", place)
 

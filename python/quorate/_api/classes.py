@@ -521,7 +521,7 @@ class Service(Protocol):
     def _guarantees(self, name: str) -> bool:
         """Returns true if the design, or this class, assumes one of `_quorate_guarantees`."""
         step = self._quorate
-        return name in step.group.roles[step.me].guarantees  # type: ignore[attr-defined]
+        return name in step.group.guarantees[step.me]
 
     @given
     def caller(self) -> Process:
@@ -529,7 +529,7 @@ class Service(Protocol):
         step = self._quorate
         if not (step.tasks and step.tasks.origin):
             step.refuse("self.caller is known only in a method that another process has called.")
-        return step.tasks.origin.caller  # type: ignore[no-any-return]
+        return step.process(step.tasks.origin.caller)
 
 
 def _count(number: Any, bits: int) -> int:

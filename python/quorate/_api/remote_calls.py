@@ -42,10 +42,17 @@ class CallNumber(NamedTuple):
     index_in_boot: int
 
 
+#: What tells the calls of one process apart: its boot, and whatever else its executor needs.
+CallId = tuple[Any, ...]
+
+#: The receiver and the number of a call.
+OpenCall = tuple[int, CallId]
+
+
 class Request(NamedTuple):
     """A call of a method. Its `number` is `None` if no reply is wanted."""
 
-    number: Any
+    number: CallId | None
     method: str
     arguments: tuple[Any, ...]
 
@@ -53,7 +60,7 @@ class Request(NamedTuple):
 class Reply(NamedTuple):
     """The result of a call, or the exception that it has raised."""
 
-    number: Any
+    number: CallId | None
     method: str
     result: Any
     error: BaseException | None
@@ -68,8 +75,8 @@ CallNumber.__name__ = "(number)"
 class Origin(NamedTuple):
     """The call that a task or an atomic method serves."""
 
-    caller: Any
-    number: Any
+    caller: int
+    number: CallId | None
     method: str
 
 
@@ -93,7 +100,7 @@ class Wait(NamedTuple):
     #: The call that the task serves, if it is a method of a service.
     origin: Origin | None
     #: The receiver and the number of each call.
-    calls: tuple[tuple[Any, Any], ...] = ()
+    calls: tuple[OpenCall, ...] = ()
     #: The number of results that end the wait.
     needed: int = 0
     #: The index and the result of each call that has returned, in the order of the calls.
@@ -112,7 +119,7 @@ class Wait(NamedTuple):
     #: The scopes that the task is in, the outermost first.
     scopes: tuple[Scope, ...] = ()
 
-    def open_calls(self) -> dict[tuple[Any, Any], int]:
+    def open_calls(self) -> dict[OpenCall, int]:
         """Returns the calls that have no reply yet, each with its index."""
         answered = {*dict(self.results), *self.failed}
         return {call: index for index, call in enumerate(self.calls) if index not in answered}

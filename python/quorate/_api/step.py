@@ -38,6 +38,7 @@ from quorate._api.instants import (
 )
 from quorate._api.problems import PROBLEMS
 from quorate._api.values import Process
+from quorate._api.waits import Scheduler
 from quorate._errors import ProtocolError, Unfreezable
 from quorate._source.places import Place, caller
 
@@ -89,6 +90,8 @@ class Group:
     oracle: Oracle | None
     #: The number of the last round, once it is known.
     _last: int | None
+    #: The guarantees that are assumed of each process, if it is a shipped service.
+    guarantees: Sequence[frozenset[str]] = ()
     #: Whether links may repeat a message, and whether processes may restart.
     has_duplicates: bool = False
     has_restarts: bool = False
@@ -106,7 +109,7 @@ class Group:
     def __post_init__(self) -> None:
         self.processes = [Process(number) for number in range(len(self.classes))]
         #: The messages that were sent to each class.
-        self._sent: dict[type, set[_core.Frozen]] = {cls: set() for cls in self.classes}
+        self.sent: dict[type, set[_core.Frozen]] = {cls: set() for cls in self.classes}
 
     @property
     def last(self) -> int:
@@ -129,8 +132,8 @@ class Group:
         return process
 
     def note_sent(self, message: _core.Frozen, to: int) -> None:
-        """Keeps a message, so that `Driver.audit` can check that a traitor could send it too."""
-        sent = self._sent[self.classes[to]]
+        """Keeps a message, so that `Traitors.audit` can check that a traitor could send it too."""
+        sent = self.sent[self.classes[to]]
         if len(sent) < SENT_MAX:
             sent.add(message)
 
@@ -140,11 +143,18 @@ class Group:
 TimerStart = tuple[int, ...]
 
 
+#: What an engine decides for a step: the method that asks, its operand, and the result.
+Draw = tuple[str, int, int]
+
+#: A comparison of instants that the search has decided, with its result (`instants.py`).
+Answer = tuple[Any, ...]
+
+
 class Step:
     """One execution of a handler: what it reads, draws and causes."""
 
     #: Its draws up to the one at which it was suspended, if it was (`instants.py`).
-    suspended: list[tuple[str, int, int]] | None = None
+    suspended: list[Draw] | None = None
     #: How often it has needed a draw that it does not have.
     suspensions = 0
     #: The first line that has got the text of a symbolic instant, and may do more than report it.
@@ -160,7 +170,7 @@ class Step:
         handler: str,
         me: int,
         choices: Sequence[int],
-        answers: Sequence[Any] = (),
+        answers: Sequence[Answer] = (),
     ) -> None:
         self.group = group
         self.handler = handler
@@ -173,7 +183,7 @@ class Step:
         self.reads = READS_ME if len(group.classes) > group.n else 0
 
         #: The `Draw` of `steps.rs` for each choice and each new ballot.
-        self.draws: list[tuple[str, int, int]] = []
+        self.draws: list[Draw] = []
         #: The bits of the attributes that it has read and set, if the class notes those.
         self.variables_read = self.variables_set = 0
         #: The `TableUse` of `_analysis/tables.py`, once it has used a table.
@@ -187,9 +197,8 @@ class Step:
         self.lists_of_others: list[list[Process]] = []
         #: The refusal that was raised, if any. The driver raises it again after the handler.
         self.refusal: ProtocolError | None = None
-        #: The `Tasks` of `_execution/compiled/tasks.py` if handlers may wait, or the `Live` of
-        #: `_execution/replay/live_process.py` in a replay.
-        self.tasks: Any = None
+        #: What runs its tasks, if handlers may wait.
+        self.tasks: Scheduler | None = None
         #: In a replay, the receiver and the number of each call that it has sent.
         self.new_calls: list[tuple[Any, Any]] = []
         #: In a run on plain objects, the coroutines of the process by the names of their tasks.
@@ -210,6 +219,7 @@ class Step:
             return self.group.codec.freeze(thing)
         except Unfreezable as error:
             if error.is_time:
+                assert self.tasks is not None, "only an event loop has times without numbers"
                 self.tasks.need_numbers()
             self.refuse(
                 f"This {what} holds {error.what}, which is not plain data. {error.advice}", place

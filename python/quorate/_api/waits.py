@@ -1,12 +1,8 @@
 """What a handler can wait for: remote calls, quorums of calls, conditions and time.
 
-An `Awaitable` only describes a wait. When a handler awaits it, the `Tasks` of the running step
-(`_execution/compiled/tasks.py`) send its calls, set its timer and suspend the handler. A *step* is
-what a process does for one event, and a *service* is a process whose methods others can call.
-
-In a process that is replayed, the `Live` of `_execution/replay/live_process.py` takes the place of
-those `Tasks`, and an awaitable is a coroutine, which `asyncio.gather` and `asyncio.create_task`
-accept.
+An `Awaitable` only describes a wait. When a handler awaits it, the `Scheduler` of the running step
+sends its calls, sets its timer and suspends the handler. On an event loop, an awaitable is also a
+coroutine, which `asyncio.gather` and `asyncio.create_task` accept.
 
 An awaitable must be used exactly once. A forgotten `await` would leave
 a call unsent, and a design that does nothing looks safe. So the class is *refused* with a
@@ -18,19 +14,63 @@ from __future__ import annotations
 import contextvars
 import dataclasses
 import inspect
-from collections.abc import Callable, Coroutine, Generator, Iterable
+import typing
+from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
 from typing import Any, NamedTuple, NoReturn
 
 from quorate._api.instants import Duration, Instant, timer_deadline, timer_ms
+from quorate._api.remote_calls import Origin, Wait
 from quorate._errors import NeedsReplay, ProtocolError
 from quorate._source.places import Place, caller
 
-#: The `Tasks` of `_execution/compiled/tasks.py` of the step that is running, if its protocol has
-#: any.
-running: contextvars.ContextVar[Any] = contextvars.ContextVar("running", default=None)
+
+class Scheduler(typing.Protocol):
+    """What runs the tasks of one process. Each executor has its own."""
+
+    #: Whether anything that `asyncio` can await can be a task.
+    has_event_loop: bool
+
+    @property
+    def origin(self) -> Origin | None:
+        """The call that the running task serves."""
+
+    @property
+    def waits(self) -> Mapping[str, Wait]:
+        """The handlers that have begun and not ended, but for the one that is running."""
+
+    def refuse(self, message: str, place: Place | None, kind: type[ProtocolError]) -> NoReturn:
+        """Refuses the class, even if the handler catches the exception."""
+
+    def method_of(self, process: int, name: str) -> Callable[..., Any] | None:
+        """Returns the method that a call names if it is known, or raises `AttributeError`."""
+
+    def note_made(self, awaitable: Awaitable) -> None:
+        """Notes that something is yet to be awaited."""
+
+    def note_used(self, awaitable: Awaitable) -> bool:
+        """Notes that something is awaited. Returns false if it has been before."""
+
+    def spawn(self, coroutine: Any) -> None:
+        """Adds a task that begins in a later step."""
+
+    def send_without_reply(self, call: ServiceCall) -> None:
+        """Sends a call that has no number, so that the service sends no reply."""
+
+    def require_engine_clock(self) -> None:
+        """Lets the check start again unless the step can take an instant from the engines."""
+
+    def need_numbers(self) -> NoReturn:
+        """Lets the check start again, because a time must be a `float`, as in a message."""
 
 
-def _tasks(what: str) -> Any:
+#: The receiver, the method and the arguments of a call.
+ServiceCall = tuple[int, str, tuple[Any, ...]]
+
+#: The scheduler of the step that is running, if its handlers may wait.
+running: contextvars.ContextVar[Scheduler | None] = contextvars.ContextVar("running", default=None)
+
+
+def _tasks(what: str) -> Scheduler:
     """Returns the tasks of the running step. `what` names the caller in the error if none runs."""
     tasks = running.get()
     if tasks is None:
@@ -42,7 +82,7 @@ def _refuse(message: str, kind: type[ProtocolError] = ProtocolError) -> NoReturn
     """Refuses the class. Within a step, that holds even if the handler catches the exception."""
     tasks = running.get()
     if tasks is not None:
-        tasks.step.refuse(message, kind=kind)
+        tasks.refuse(message, None, kind)
     raise kind(message, caller())
 
 
@@ -69,8 +109,7 @@ class Awaitable:
 
     #: One of "call", "gather", "quorum", "until", "sleep", "pause", "coroutine" and "tasks".
     kind: str
-    #: The receiver, the method and the arguments of each call.
-    calls: tuple[tuple[Any, str, tuple[Any, ...]], ...] = ()
+    calls: tuple[ServiceCall, ...] = ()
     #: The number of replies that end the wait.
     needed: int = 0
     condition: Callable[[], Any] | None = None
@@ -169,9 +208,9 @@ def _is_call(thing: Any) -> bool:
     return isinstance(thing, Awaitable) and thing.kind == "call" and not thing.has_timer
 
 
-def _is_replayed() -> bool:
-    """Returns true if the running step is on an event loop."""
-    return bool(getattr(running.get(), "has_event_loop", False))
+def _has_event_loop() -> bool:
+    tasks = running.get()
+    return tasks is not None and tasks.has_event_loop
 
 
 async def _awaiting(awaited: Any) -> Any:
@@ -180,9 +219,9 @@ async def _awaiting(awaited: Any) -> Any:
 
 def _calls(
     function: str, given: Iterable[Any], refusal: type[ProtocolError] = ProtocolError
-) -> tuple[Any, ...]:
+) -> tuple[ServiceCall, ...]:
     """Uses up awaitables that must be single calls without a timeout, and returns those calls."""
-    calls: list[Any] = []
+    calls: list[ServiceCall] = []
     for awaitable in given:
         if not _is_call(awaitable):
             kind = refusal if inspect.isawaitable(awaitable) else ProtocolError
@@ -207,7 +246,7 @@ def gather(*calls: Any) -> Awaitable:
     exception of a call is raised at once. Anything else that can be awaited runs as a task, as in
     `asyncio.gather`. Raises `ProtocolError` for an argument that cannot be awaited.
     """
-    if _is_replayed() and all(map(inspect.isawaitable, calls)) and not all(map(_is_call, calls)):
+    if _has_event_loop() and all(map(inspect.isawaitable, calls)) and not all(map(_is_call, calls)):
         return Awaitable("tasks", coroutine=calls).made()
     return Awaitable("gather", _calls("gather", calls, NeedsReplay), len(calls)).made()
 
@@ -286,7 +325,7 @@ def timeout(
         is_simple = False
     if not is_simple and not inspect.iscoroutine(awaited):
         can_wait = inspect.isawaitable(awaited)
-        if not (can_wait and _is_replayed()):
+        if not (can_wait and _has_event_loop()):
             discard(awaited)
             message = "q.timeout takes something to await, such as the call of a service."
             _refuse(message, NeedsReplay if can_wait else ProtocolError)
@@ -310,7 +349,7 @@ def spawn(started: Any) -> None:
 
     For example, `q.spawn(self.renew_lease())`. What cannot be awaited raises `ProtocolError`.
     """
-    is_task = _is_replayed() and inspect.isawaitable(started) and not _is_call(started)
+    is_task = _has_event_loop() and inspect.isawaitable(started) and not _is_call(started)
     if is_task or inspect.iscoroutine(started):
         _tasks("q.spawn").spawn(started)
     else:

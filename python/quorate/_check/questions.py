@@ -71,7 +71,7 @@ def _ask(method: str, protocol: Examined, options: Mapping[str, Any]) -> Verdict
     with _with_public_errors():
         subject = Subject(protocol, name, is_check=method == "check")
         if options.get("certificate"):
-            subject.inspection.sources.require_for_certificate()
+            subject.design.inspection.sources.require_for_certificate()
         return ask(method, subject, options)
 
 

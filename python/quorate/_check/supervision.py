@@ -37,7 +37,14 @@ _one_at_a_time = threading.Lock()
 #: The modules through which the engines call the user's code.
 _CALLERS = tuple(
     f"{PACKAGE}.{name}"
-    for name in ("_proofs.anonymous", "_proofs.automaton", "_execution.driver", "_check.subject")
+    for name in (
+        "_check.attempt",
+        "_check.subject",
+        "_execution.driver",
+        "_execution.predicates",
+        "_proofs.anonymous",
+        "_proofs.automaton",
+    )
 )
 
 
@@ -238,7 +245,7 @@ def verdict_of(subject: Subject | None, work: Callable[[_core.Engine], dict[str,
         return Verdict(**supervise(lambda: work(engine), engine))
 
     def work_on_engine() -> dict[str, Any]:
-        with subject.outside.hiding_refused_finalisers():
+        with subject.attempt.runtime.outside.hiding_refused_finalisers():
             return work(engine)
 
     try:
@@ -257,7 +264,7 @@ def ask(
         name = protocol
     else:
         subject = protocol
-        name = protocol.name
+        name = protocol.design.name
 
     output = Output(as_commands)
     options = output.take(keywords)

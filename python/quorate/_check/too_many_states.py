@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import os
 
-from quorate._design.declaration import Declaration
+from quorate._design.design import Design
 
 #: The most parts that are named.
 NAMED_MAX = 4
@@ -21,14 +21,14 @@ VALUES_MIN = 4
 Counts = tuple[list[tuple[str, str, int]], list[tuple[str, int, int]], int]
 
 
-def explain(subject: Declaration, n: int, is_synchronous: bool, counts: Counts) -> str | None:
+def explain(design: Design, n: int, is_synchronous: bool, counts: Counts) -> str | None:
     """Returns a note that names the largest factors and says what to try, if there are any."""
     attributes, waits, messages = counts
-    classes = {role.name: role.cls.__name__ for role in (subject.members, *subject.roles)}
+    classes = {role.name: role.cls.__name__ for role in design.all_roles}
 
     parts = [(count, f"{classes[role]}.{name}") for role, name, count in attributes]
     for program_name, place, count in waits:
-        program = subject.programs.by_name[program_name]
+        program = design.programs.by_name[program_name]
         line = f"{os.path.basename(program.code.co_filename)}:{program.places[place].line}"
         parts.append((count, f"the variables at the await in {line}"))
     parts.append((messages, "the messages"))
@@ -40,7 +40,7 @@ def explain(subject: Declaration, n: int, is_synchronous: bool, counts: Counts) 
 
     advice = ["bound these values", "reset an attribute once it is no longer needed"]
     # A race needs two processes, of which one may belong to a role.
-    if n > (1 if subject.roles else 2):
+    if n > (1 if design.roles else 2):
         advice.append(f"check fewer than {n} processes")
     of_time = "So do the times of all timers and messages. " if is_synchronous else ""
     return (

@@ -62,7 +62,7 @@ class Verdict:
         latest[:] = [self]
         #: The report, as the object that `--format json` prints.
         self.json: dict[str, Any] = json.loads(data)
-        #: The traceback of the exception, if "no-exception" is violated.
+        #: The traceback of the exception, if a handler raises one in the run that is shown.
         self.traceback: str | None = traceback and printable(traceback)
 
     @functools.cached_property

@@ -24,7 +24,7 @@ import inspect
 import os
 import sys
 import types
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from quorate._analysis.always_true import Conditions, Lint
@@ -211,7 +211,11 @@ class Coverage:
     """The points of the classes of a protocol, and the tracing that finds which of them run."""
 
     def __init__(
-        self, roles: list[RoleClass], inspection: Inspection, durable: list[str], programs: Programs
+        self,
+        roles: Sequence[RoleClass],
+        inspection: Inspection,
+        durable: Sequence[str],
+        programs: Programs,
     ) -> None:
         self.points: list[Point] = []
         self._roles = roles

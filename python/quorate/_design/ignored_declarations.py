@@ -4,7 +4,7 @@ A *declaration* is a class attribute by which the user describes the model, such
 accepts any class attribute. So without these checks `link = "lossy"` would leave the links
 reliable, and the verdict would answer another question than the one that was asked.
 
-The *subject* is the checked class with all that is known of it. A *role* is a class of further
+The *design* is the checked class with all that is known of it. A *role* is a class of further
 processes, and a *constant* is a role or a parameter. A *shipped* class comes with this package or
 with Python. The `inspection` says which attributes the user's code reads and assigns. An attribute
 that the code reads is the user's own, whatever its name is, and is mostly left alone.
@@ -27,14 +27,12 @@ from quorate._analysis.source_gaps import Sources
 from quorate._api.classes import Durable, Protocol, Service
 from quorate._api.instants import Clocks, ticks_of
 from quorate._api.roles import HANDLERS, PREDICATE, Constant, Parameter, declared, written
+from quorate._design.design import Design
 from quorate._design.role_classes import RoleClass
 from quorate._errors import ProtocolError
 from quorate._source.class_statements import line_of_attribute, line_of_class
 from quorate._source.files import Definition
 from quorate._source.places import PACKAGE
-
-#: A `Declaration` of `declaration.py`, which imports this module.
-Declaration = Any
 
 #: The declarations about the network, which only a `Protocol` has.
 _OF_NETWORK = (
@@ -87,38 +85,38 @@ _DELAY = re.compile(r"delay|latenc|^(delta|rtt|round_trip)(_|$)", re.IGNORECASE)
 _BOUNDS = ("max_crashes", "max_restarts", "max_timeouts", "max_losses", "max_lies")
 
 
-def refuse_ignored_declarations(subject: Declaration) -> None:
+def refuse_ignored_declarations(design: Design) -> None:
     """Raises `ProtocolError` for the first declaration that would have no effect."""
-    all_roles = (subject.members, *subject.roles)
+    all_roles = design.all_roles
     for role in all_roles:
         settings = _shipped_settings(role.cls)
         for owner, name, value in _plain_attributes(role.cls):
-            _check_place(subject, role, owner, name, value)
-            _check_spelling(subject, role, owner, name, value, settings)
+            _check_place(design, role, owner, name, value)
+            _check_spelling(design, role, owner, name, value, settings)
 
-    inspection = subject.inspection
+    inspection = design.inspection
     never_read = inspection.assigned - inspection.loaded
     for name in sorted(never_read):
         if name in (*_OF_NETWORK, "restarts") and not name.startswith("max_"):
             message = f"{name} is a declaration, so to assign it in a handler has no effect."
-            advice = _advice_for(name, subject.cls)
+            advice = _advice_for(name, design.cls)
             raise ProtocolError(f"{message} {advice}", inspection.attributes[name][0])
 
     # The remaining mistakes can be seen only in the source.
-    bases = (base for cls in subject.classes for base in cls.__mro__)
+    bases = (base for cls in design.classes for base in cls.__mro__)
     classes = [base for base in bases if inspection.is_own_class(base)]
     syntax = Syntax(classes, inspection.functions, inspection.sources, _may_declare)
-    for role in subject.roles:
-        _check_hidden_constants(subject, role)
-        _check_hidden_attributes(subject, role, syntax)
+    for role in design.roles:
+        _check_hidden_constants(design, role)
+        _check_hidden_attributes(design, role, syntax)
     for role in all_roles:
         for base in role.cls.__mro__:
             if base in syntax.classes:
                 _compare_mixin(base, *syntax.classes[base], inspection.sources)
                 _check_repetitions(role, *syntax.classes[base])
                 _check_annotations(role, *syntax.classes[base])
-        _check_unknown_handlers(subject, role, syntax)
-    _check_stray_functions(subject, syntax)
+        _check_unknown_handlers(design, role, syntax)
+    _check_stray_functions(design, syntax)
 
 
 def _may_declare(cls: type) -> bool:
@@ -156,32 +154,32 @@ def _advice_for(name: str, cls: type) -> str:
     return f"Write it in the class statement, as in class {cls.__name__}(q.{base}, {keyword})."
 
 
-def _check_place(subject: Declaration, role: RoleClass, owner: type, name: str, value: Any) -> None:
+def _check_place(design: Design, role: RoleClass, owner: type, name: str, value: Any) -> None:
     """Refuses a declaration with the right name in the wrong class, or in the wrong form."""
-    if name in ("n", "f") and not subject.in_rounds:
+    if name in ("n", "f") and not design.in_rounds:
         _refuse(owner, name, "does not set the size of the group", _advice_for(name, role.cls))
-    if isinstance(value, Clocks) and value != getattr(subject.cls, "clocks", None):
+    if isinstance(value, Clocks) and value != getattr(design.cls, "clocks", None):
         if name == "clocks":
             why = "has no effect in a role, because it holds for the whole design"
-            _refuse(owner, name, why, _advice_for(name, subject.cls))
-        _refuse(owner, name, "has no effect", f"Call it clocks, in {subject.cls.__name__}.")
+            _refuse(owner, name, why, _advice_for(name, design.cls))
+        _refuse(owner, name, "has no effect", f"Call it clocks, in {design.cls.__name__}.")
     # An attribute that the code reads is the user's own, such as a counter of restarts.
-    if name in subject.inspection.loaded:
+    if name in design.inspection.loaded:
         return
 
     if name == "clocks" and isinstance(value, str | dict) or value is Clocks:
         _refuse(owner, name, "has no effect", "Write clocks = q.Clocks(drift=0.01, pause=20).")
-    if name in _CLOCK_BOUNDS and subject.clocks and isinstance(value, int | float | str):
+    if name in _CLOCK_BOUNDS and design.model.clocks and isinstance(value, int | float | str):
         _refuse(owner, name, "has no effect", f"Write clocks = q.Clocks({name}={value!r}).")
     if _DELAY.search(name):
-        _check_delay(subject, owner, name, value)
+        _check_delay(design, owner, name, value)
     if name in _BOUNDS:
         option = name.replace("_", "-")
         _refuse(owner, name, "has no effect", f"Give the check --{option}, or {name}=.")
 
     # In each case below, a value that agrees with what holds anyway misleads nobody.
-    if subject.in_rounds:
-        if name in (*_OF_NETWORK, "restarts") and value != getattr(subject, name, False):
+    if design.in_rounds:
+        if name in (*_OF_NETWORK, "restarts") and value != getattr(design.model, name, False):
             advice = "Give the check that option, or write a subclass of q.Protocol."
             _refuse(owner, name, "has no effect in rounds", advice)
     elif name == "restarts":
@@ -189,27 +187,27 @@ def _check_place(subject: Declaration, role: RoleClass, owner: type, name: str, 
             _refuse(owner, name, "has no effect", _advice_for(name, role.cls))
     elif name in _OF_DESIGN and not role.is_group:
         # A role may repeat what the design says, for example if both have one base class.
-        agrees = value == getattr(subject.cls, name) or (name == "problem" and value is None)
+        agrees = value == getattr(design.cls, name) or (name == "problem" and value is None)
         if not agrees:
             why = "has no effect in a role, because it holds for the whole design"
-            _refuse(owner, name, why, _advice_for(name, subject.cls))
+            _refuse(owner, name, why, _advice_for(name, design.cls))
 
 
-def _check_delay(subject: Declaration, owner: type, name: str, value: Any) -> None:
+def _check_delay(design: Design, owner: type, name: str, value: Any) -> None:
     """Refuses an attribute that no code reads, and that looks like the bound on delays."""
     is_data = isinstance(value, int | float | str | tuple | list | timedelta | Fraction | Parameter)
-    if not is_data or name in subject.inspection.assigned or subject.in_rounds:
+    if not is_data or name in design.inspection.assigned or design.in_rounds:
         return
     # The declaration itself passes, and so does a constant from which it has its value.
-    if subject.has_delay and ticks_of(value) == subject.delay_ticks:
+    if design.model.delay.is_declared and ticks_of(value) == design.model.delay.ticks:
         return
 
-    if subject.timing != "asynchronous":
-        advice = f"To bound the delay of a message, write delay = <ms> in {subject.cls.__name__}."
+    if design.model.timing != "asynchronous":
+        advice = f"To bound the delay of a message, write delay = <ms> in {design.cls.__name__}."
         _refuse(owner, name, "is never read, so it has no effect", advice)
-    if name == "delay" or subject.clocks:
+    if name == "delay" or design.model.clocks:
         declarations = 'timing = "synchronous" and delay = <ms>'
-        advice = f"To bound it, write {declarations} in {subject.cls.__name__}."
+        advice = f"To bound it, write {declarations} in {design.cls.__name__}."
         _refuse(owner, name, "has no effect, because a message may take any time", advice)
 
 
@@ -226,10 +224,10 @@ def _shipped_settings(cls: type) -> set[str]:
 
 
 def _check_spelling(
-    subject: Declaration, role: RoleClass, owner: type, name: str, value: Any, known: set[str]
+    design: Design, role: RoleClass, owner: type, name: str, value: Any, known: set[str]
 ) -> None:
     """Refuses an attribute that no code mentions, and that looks like one of the `known` ones."""
-    if name in known or name in _KEYWORDS or name in subject.inspection.attributes:
+    if name in known or name in _KEYWORDS or name in design.inspection.attributes:
         return
     if not isinstance(value, str | int | float | list | tuple):
         return
@@ -268,10 +266,10 @@ def _advice_for_role(role: RoleClass, name: str) -> str:
     return f"Set {name} only in {where}, or use another name."
 
 
-def _check_hidden_constants(subject: Declaration, role: RoleClass) -> None:
+def _check_hidden_constants(design: Design, role: RoleClass) -> None:
     """Refuses a parameter or a role in whose place a role would read an attribute of its own."""
     names_of_role = written(role.cls)
-    for name, constant in declared(subject.cls, Constant).items():
+    for name, constant in declared(design.cls, Constant).items():
         # A class that inherits the constant and replaces it does so on purpose.
         is_inherited = any(vars(base).get(name) is constant for base in role.cls.__mro__)
         if is_inherited or name not in names_of_role:
@@ -281,31 +279,31 @@ def _check_hidden_constants(subject: Declaration, role: RoleClass) -> None:
             continue
 
         # `log = q.role(Log)` is natural for a class with the state `log`, and nobody confuses them.
-        is_state = isinstance(hiding, Durable | property) or name in subject.inspection.assigned
+        is_state = isinstance(hiding, Durable | property) or name in design.inspection.assigned
         why = f"is hidden from {role.name} by {_owner(role.cls, name).__name__}.{name}"
         if isinstance(constant, Parameter):
-            _refuse(_owner(subject.cls, name), name, why, _advice_for_role(role, name))
+            _refuse(_owner(design.cls, name), name, why, _advice_for_role(role, name))
         if not is_state:
-            _refuse(_owner(subject.cls, name), name, why, "Remove that attribute, or rename it.")
+            _refuse(_owner(design.cls, name), name, why, "Remove that attribute, or rename it.")
 
 
-def _check_hidden_attributes(subject: Declaration, role: RoleClass, syntax: Syntax) -> None:
+def _check_hidden_attributes(design: Design, role: RoleClass, syntax: Syntax) -> None:
     """Refuses an attribute of the checked class that seems meant to replace one of a role.
 
     An example is `duration_ms = 500` beside `lease = q.role(Lease)`: the lease would keep its own.
     """
-    all_bases = {base for cls in subject.classes for base in cls.__mro__}
-    role_bases = all_bases - set(subject.cls.__mro__)
-    role_names = {declared_role.name for declared_role in subject.roles}
+    all_bases = {base for cls in design.classes for base in cls.__mro__}
+    role_bases = all_bases - set(design.cls.__mro__)
+    role_names = {declared_role.name for declared_role in design.roles}
     names_of_role = written(role.cls)
 
-    for owner, name, value in _plain_attributes(subject.cls):
+    for owner, name, value in _plain_attributes(design.cls):
         is_in_both = name in names_of_role and owner not in role.cls.__mro__
         if not is_in_both or name in _DECLARED or isinstance(value, Constant | Durable):
             continue
         role_value = inspect.getattr_static(role.cls, name)
         is_equal = type(role_value) is type(value) and role_value == value
-        if name not in subject.inspection.loaded or is_equal:
+        if name not in design.inspection.loaded or is_equal:
             continue
 
         # If the checked class reads the attribute itself, then each class simply has its own.
@@ -398,13 +396,13 @@ def _is_meant_as_value(role: RoleClass, name: str, annotation: ast.expr) -> bool
     return name in _DECLARED and _is_value(annotation)
 
 
-def _check_unknown_handlers(subject: Declaration, role: RoleClass, syntax: Syntax) -> None:
+def _check_unknown_handlers(design: Design, role: RoleClass, syntax: Syntax) -> None:
     """Refuses a method such as `on_restart`, which neither Quorate nor the user's code calls."""
     # With `getattr(self, "on_" + kind)`, any such method may be called.
     if syntax.computes_names or syntax.is_incomplete:
         return
 
-    known = {*HANDLERS, *dict(role.actions), *syntax.mentioned, *subject.inspection.attributes}
+    known = {*HANDLERS, *dict(role.actions), *syntax.mentioned, *design.inspection.attributes}
     for name in sorted(written(role.cls) - known):
         owner = _owner(role.cls, name)
         if not name.startswith("on_") or owner not in syntax.classes:
@@ -413,7 +411,7 @@ def _check_unknown_handlers(subject: Declaration, role: RoleClass, syntax: Synta
         file, statement = syntax.classes[owner]
         for node in statement.body:
             if isinstance(node, Definition) and node.name == name and is_plain_function(node):
-                advice = _advice_for_handler(name, subject.in_rounds)
+                advice = _advice_for_handler(name, design.in_rounds)
                 raise ProtocolError(f"{name} is never called. {advice}", (file, node.lineno))
 
 
@@ -430,15 +428,15 @@ def _advice_for_handler(name: str, in_rounds: bool) -> str:
     return f"The handlers are {handlers}. Call it from one of them, or remove it."
 
 
-def _check_stray_functions(subject: Declaration, syntax: Syntax) -> None:
+def _check_stray_functions(design: Design, syntax: Syntax) -> None:
     """Refuses a predicate or a handler that its indentation has put outside of its class."""
     if syntax.is_incomplete:
         return
 
-    known = {"self", "processes", "messages", "outputs", *subject.constants}
+    known = {"self", "processes", "messages", "outputs", *design.constants}
     used = {
         (function.__code__.co_filename, function.__name__)
-        for function in subject.inspection.functions
+        for function in design.inspection.functions
     }
     for file, node in syntax.free_functions:
         parameters = [parameter.arg for parameter in node.args.args]

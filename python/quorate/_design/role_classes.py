@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import dataclasses
 import inspect
+import itertools
 import re
-from collections.abc import Iterator
+import types
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from string import ascii_uppercase
 from typing import Any
 
 from quorate._api.classes import Durable, Service
@@ -38,65 +42,54 @@ def _may_read_value(on_input: Any) -> bool:
     return False
 
 
+@dataclasses.dataclass(frozen=True, kw_only=True, eq=False)
 class RoleClass:
-    """The class of a role, or without a `size` that of the group. `declaration.rs` reads it."""
+    """The class of a role or of the group, with its number of processes and their faults."""
 
-    def __init__(self, cls: type, name: str = "processes", size: Any = None) -> None:
-        self.cls: Any = cls
-        #: The name by which a predicate asks for these processes.
-        self.name = name
-        self.is_group = size is None
-        self._size = getattr(cls, "_quorate_size", {}) if size is None else size
-        #: Whether its attribute and its parameter in a predicate are one process, and no sequence.
-        self.is_single = issubclass(cls, Service) and not (self.is_group or "n" in self._size)
-        #: The number of its processes, or 0 for a group that leaves n to the check.
-        self.count: int = self._size.get("n", 0 if self.is_group else 1)
-        #: What its processes are called in a report, such as "client" for client0 and client1.
-        self.singular = _word(name if self.is_single else self._size.get("name", ""))
+    cls: Any
+    #: The name by which a predicate asks for these processes.
+    name: str
+    is_group: bool
+    #: The keywords of `q.role` and of the class statement, such as "n" and "f".
+    size: Mapping[str, Any]
+    #: Whether its attribute and its parameter in a predicate are one process, and no sequence.
+    is_single: bool
+    #: The number of its processes, or 0 for a group that leaves n to the check.
+    count: int
+    #: What its processes are called in a report, such as "client" for client0 and client1.
+    singular: str
+    #: The durable attributes, with the values that they have before any write.
+    first_values: Mapping[str, Any]
 
-        #: How many of them may crash for good, and whether they restart. See `read_faults`.
-        self.f = 0
-        self.restarts = False
+    has_inputs: bool
+    takes_value: bool
+    reads_inputs: bool
+    #: Whether an `on_input` can outlast its step, because it waits or spawns a task.
+    has_waiting_requests: bool
+    #: The name and the fairness of each action.
+    actions: tuple[tuple[str, int], ...]
+    #: The methods that other processes can call.
+    methods: tuple[str, ...]
+    #: What makes the object that it serves, if it serves one.
+    factory: Callable[[], Any] | None
+    #: Whether only the object can tell which methods it has.
+    has_unknown_methods: bool
+    #: Whether any message but a reply would be an error, so that it waits for no other.
+    takes_only_replies: bool
 
-        #: The durable attributes, with the values that they have before any write.
-        durable = declared(cls, Durable)
-        self.first_values = {key: durable[key].first for key in sorted(durable)}
-        #: Those values as a frozen record, once there is a codec.
-        self.durable: Any = None
-        #: The names of the guarantees that are assumed of it, if it is a shipped service.
-        self.guarantees: set[str] = set()
-        #: The class attributes that handlers assign. Each process begins with them as its own.
-        self.defaults: dict[str, Any] = {}
+    #: How many of them may crash for good, and whether they restart. See `with_faults`.
+    f: int = 0
+    restarts: bool = False
+    #: The names of the guarantees that are assumed of it, if it is a shipped service.
+    guarantees: frozenset[str] = frozenset()
+    #: The class attributes that handlers assign. Each process begins with them as its own.
+    defaults: tuple[tuple[str, Any], ...] = ()
 
-        on_input = getattr(cls, "on_input", None)
-        self.has_inputs = on_input is not None
-        self.takes_value = takes(on_input, 2)
-        self.reads_inputs = self.takes_value and _may_read_value(on_input)
-        self.has_waiting_requests = inspect.iscoroutinefunction(on_input)
-
-        marked = _marked_actions(cls)
-        #: The name and the fairness of each action. A subclass removes one by setting it to `None`.
-        self.actions = [(key, marked[key]) for key in marked if getattr(cls, key) is not None]
-        #: The methods that other processes can call.
-        self.methods = _remote_methods(cls, marked)
-        #: What makes the object that it serves, if it serves one.
-        self.factory: Any = getattr(cls, "_quorate_factory", None)
-        if isinstance(self.factory, type):
-            members = (name for name in dir(self.factory) if not name.startswith("_"))
-            self.methods = [name for name in members if callable(getattr(self.factory, name, None))]
-        #: Whether only the object can tell which methods it has.
-        self.has_unknown_methods = self.factory is not None and (
-            not isinstance(self.factory, type) or hasattr(self.factory, "__getattr__")
-        )
-        #: Whether its processes are replayed (`_execution/replay/executor.py`).
-        self.is_replayed = False
-        #: Whether any message but a reply would be an error, so that it waits for no other.
-        self.takes_only_replies = not issubclass(cls, Service) and not hasattr(cls, "on_message")
-
-    def signed_method(self, name: str) -> Any:
+    def signed_method(self, name: str) -> Callable[..., Any] | None:
         """Returns a method whose first parameter is `self`, or `None` if none is known."""
         if self.factory is None:
-            return getattr(self.cls, name)
+            own: Callable[..., Any] = getattr(self.cls, name)
+            return own
         method = inspect.getattr_static(self.factory, name, None)
         return method if inspect.isfunction(method) and isinstance(self.factory, type) else None
 
@@ -110,23 +103,65 @@ class RoleClass:
         result = getattr(getattr(process, SERVED), name)(*positional, **keywords)
         return list(result) if isinstance(result, Iterator) else result
 
-    def read_faults(self, faults: str, usual_f: int, most: int) -> None:
-        """Sets `restarts` and `f`, which is `usual_f` without a keyword, and at most `most`."""
+    def with_faults(self, faults: str, usual_f: int, most: int) -> RoleClass:
+        """Returns it with `restarts` and `f`. That is `usual_f` by default, and at most `most`."""
         owner = self.cls.__name__
-        size = self._size
-        self.f = size.get("f", 0 if faults == "none" else usual_f)
+        f = self.size.get("f", 0 if faults == "none" else usual_f)
         # Durable attributes would be pointless without restarts, so they turn restarts on.
-        self.restarts = size.get("restarts", faults != "none" and bool(self.first_values))
+        restarts = self.size.get("restarts", faults != "none" and bool(self.first_values))
 
-        if "f" in size and not self.count:
+        if "f" in self.size and not self.count:
             raise ProtocolError(f"{owner} has an f and no n. Write both, as in n=3, f=1.")
-        if type(self.f) is not int or not 0 <= self.f <= most:
-            raise ProtocolError(f"The f of {owner} can be 0 to {most}, and not {self.f!r}.")
-        if type(self.restarts) is not bool:
-            raise ProtocolError(f"restarts of {owner} can be True or False, not {self.restarts!r}.")
-        if faults == "none" and (self.f or self.restarts):
+        if type(f) is not int or not 0 <= f <= most:
+            raise ProtocolError(f"The f of {owner} can be 0 to {most}, and not {f!r}.")
+        if type(restarts) is not bool:
+            raise ProtocolError(f"restarts of {owner} can be True or False, not {restarts!r}.")
+        if faults == "none" and (f or restarts):
             message = f'{owner} says faults = "none". Remove that, or its f and restarts.'
             raise ProtocolError(message)
+        return dataclasses.replace(self, f=f, restarts=restarts)
+
+
+def read_role(
+    cls: type, name: str = "processes", size: Mapping[str, Any] | None = None
+) -> RoleClass:
+    """Reads the class of a role, or without a `size` that of the group."""
+    is_group = size is None
+    if size is None:
+        size = getattr(cls, "_quorate_size", {})
+    is_single = issubclass(cls, Service) and not (is_group or "n" in size)
+
+    marked = _marked_actions(cls)
+    methods = _remote_methods(cls, marked)
+    factory = getattr(cls, "_quorate_factory", None)
+    if isinstance(factory, type):
+        public = (member for member in dir(factory) if not member.startswith("_"))
+        methods = [member for member in public if callable(getattr(factory, member, None))]
+    is_opaque = not isinstance(factory, type) or hasattr(factory, "__getattr__")
+
+    durable = declared(cls, Durable)
+    on_input = getattr(cls, "on_input", None)
+    takes_value = takes(on_input, 2)
+    return RoleClass(
+        cls=cls,
+        name=name,
+        is_group=is_group,
+        size=types.MappingProxyType(dict(size)),
+        is_single=is_single,
+        count=size.get("n", 0 if is_group else 1),
+        singular=_word(name if is_single else size.get("name", "")),
+        first_values=types.MappingProxyType({key: durable[key].first for key in sorted(durable)}),
+        has_inputs=on_input is not None,
+        takes_value=takes_value,
+        reads_inputs=takes_value and _may_read_value(on_input),
+        has_waiting_requests=inspect.iscoroutinefunction(on_input),
+        # A subclass removes an action by setting it to `None`.
+        actions=tuple((key, marked[key]) for key in marked if getattr(cls, key) is not None),
+        methods=tuple(methods),
+        factory=factory,
+        has_unknown_methods=factory is not None and is_opaque,
+        takes_only_replies=not issubclass(cls, Service) and not hasattr(cls, "on_message"),
+    )
 
 
 def _marked_actions(cls: type) -> dict[str, int]:
@@ -188,10 +223,32 @@ def read_roles(cls: type) -> tuple[list[RoleClass], dict[str, Constant]]:
 
         # Processes are named after their class, unless two roles have the same one.
         singular = name if role_classes.count(role.cls) > 1 else role.cls.__name__
-        roles.append(RoleClass(extended, name, {**role.size, "name": singular}))
+        roles.append(read_role(extended, name, {**role.size, "name": singular}))
     return roles, constants
 
 
-def roots_of(role: RoleClass) -> list[Any]:
-    """Returns all from which the code of a role can be reached."""
-    return [role.cls] if role.factory is None else [role.cls, role.factory]
+def roots_of(*roles: RoleClass) -> list[object]:
+    """Returns all from which the code of some roles can be reached."""
+    return [root for role in roles for root in (role.cls, role.factory) if root is not None]
+
+
+def with_distinct_names(roles: Sequence[RoleClass]) -> list[RoleClass]:
+    """Makes the names of processes, such as client0, unambiguous in scripts and reports.
+
+    A role is renamed to roleA, roleB, ... if its name could be taken for an id such as p0, or for a
+    process of another role.
+    """
+    taken = {"p"}
+    renamed = []
+    for role, letter in zip(roles, itertools.cycle(ascii_uppercase)):
+        stem = role.singular.rstrip("0123456789")
+        is_numbered = role.is_group or role.count > 1
+        # The first process of a class S3 would be s30.
+        blurs_number = is_numbered and stem != role.singular
+        is_ambiguous = not stem[:1].isalpha() or stem in taken or blurs_number
+        if role.count and is_ambiguous:
+            stem = f"role{letter}"
+            role = dataclasses.replace(role, singular=stem)
+        taken.add(stem)
+        renamed.append(role)
+    return renamed

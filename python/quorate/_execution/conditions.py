@@ -10,10 +10,10 @@ import functools
 import inspect
 import re
 from collections.abc import Iterable
-from typing import Any
 
 from quorate._analysis.inspection import Inspection
 from quorate._api.roles import written
+from quorate._design.design import Design
 from quorate._design.role_classes import RoleClass
 from quorate._errors import QuestionError
 from quorate._source.bytecode import instructions
@@ -22,13 +22,15 @@ from quorate._source.bytecode import instructions
 class TestedFields:
     """The attributes that the conditions of a question test, and what those have missed."""
 
-    def __init__(self, required: Iterable[str] = ()) -> None:
-        conditions = " ".join(name for name in required if name.startswith("never "))
+    def __init__(self, texts: Iterable[str], design: Design) -> None:
+        conditions = " ".join(texts)
         self.names = set(re.findall(r"(?:\bnever|\band|\bthen|:)\s*(\w+)[. ]", conditions))
         #: Says which value a condition has not seen, and what to do.
         self._unseen: str | None = None
+        self._note_properties(design.all_roles)
+        self._note_deletions(design.all_roles, design.inspection)
 
-    def note_boot(self, role: RoleClass, process: Any) -> None:
+    def note_boot(self, role: RoleClass, process: object) -> None:
         """Looks for an attribute that a process has only from its class after `start`."""
         for name in self.names:
             is_own = name in object.__getattribute__(process, "__dict__")
@@ -36,7 +38,7 @@ class TestedFields:
                 problem = f"A condition cannot see the first value of {role.cls.__name__}.{name}."
                 self._unseen = f"{problem} Assign it to self.{name} in start."
 
-    def note_properties(self, roles: Iterable[RoleClass]) -> None:
+    def _note_properties(self, roles: Iterable[RoleClass]) -> None:
         """Looks for a property, whose name may pass for the attribute of another role."""
         for role in roles:
             for name in self.names:
@@ -45,7 +47,7 @@ class TestedFields:
                     problem = f"A condition cannot see the property {role.cls.__name__}.{name}."
                     self._unseen = f"{problem} Write it as an invariant, which can."
 
-    def note_deletions(self, roles: Iterable[RoleClass], inspection: Inspection) -> None:
+    def _note_deletions(self, roles: Iterable[RoleClass], inspection: Inspection) -> None:
         """Looks for a `del` after which a process has an attribute only from its class."""
         for function in inspection.functions if self.names else []:
             for instruction, _ in instructions(function.__code__):

@@ -24,6 +24,7 @@ from typing import Any, Generic, NoReturn, TypeVar
 from quorate import _core
 from quorate._errors import ProtocolError
 from quorate._freezing import watched_containers
+from quorate._retry import Choices, Retry
 from quorate._source.places import Place, caller
 
 T = TypeVar("T")
@@ -73,7 +74,7 @@ class Orders:
         """Returns `function(thawed)`, whose `key` must be the same in every order.
 
         Raises `ProtocolError` if it depends on the order of a set. `place` is the line to blame if
-        none is known. Raises `_core.OrderObserved`, which must reach the engines.
+        none is known. Raises `Retry`, which must reach the engines.
         """
 
         def join(first: T, second: T, _: bool) -> T:
@@ -147,7 +148,7 @@ class Trials(Generic[T]):
 
     def _keep_order(self, positions: Iterable[int]) -> NoReturn:
         """Makes the check start again, with the holders of these dicts keeping their order."""
-        raise _core.OrderObserved(*(self.readers[position][0] for position in positions))
+        raise Retry(Choices(ordered=frozenset(self.readers[position][0] for position in positions)))
 
     def _sample(self, sizes: dict[int, int]) -> Iterator[Arrangement]:
         """Yields the reverse order and some random ones. The verdict then says that it sampled."""

@@ -67,8 +67,7 @@ def read_and_try(path: StrPath, solutions: Iterable[StrPath]) -> Assignment:
         try:
             subject = Subject(idle, "it", overrides)
             # The idle class draws no ballots, but a solution that is proved for all sizes does.
-            if test.options.get("all-sizes"):
-                subject.admit_to_all_sizes()
+            subject.may_have_ballots = bool(test.options.get("all-sizes"))
             with contextlib.suppress(UnfinishedError):
                 ask(test.command, subject, options)
         except (ProtocolError, QuestionError) as error:

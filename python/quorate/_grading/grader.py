@@ -188,13 +188,15 @@ class Grader:
             _check_extends(self.cls, given)
 
         subject = Subject(self.cls, file, {**assignment.overrides, "bound": "n > f"})
-        if subject.in_rounds != assignment.in_rounds:
+        if subject.design.in_rounds != assignment.in_rounds:
             base = "Rounds" if assignment.in_rounds else "Protocol"
             raise Failed(f"This assignment asks for a subclass of quorate.{base}.", None)
-        if subject.has_own_lies:
+        if subject.design.has_own_lies:
             message = "A solution may not choose its traitors' lies."
             advice = "Annotate the type of its messages."
-            raise Failed(str(ProtocolError(f"{message} {advice}", subject.head("lies"))), None)
+            raise Failed(
+                str(ProtocolError(f"{message} {advice}", subject.design.head("lies"))), None
+            )
 
     def _verdict(self, command: str, subject: Subject, options: dict[str, Any]) -> Verdict:
         """Runs a command, and returns a verdict that does not depend on the load of the machine."""
@@ -263,7 +265,11 @@ class Grader:
         for inputs in tried:
             subject, report = self.run_without_faults(test, inputs)
             # In rounds, all that the class asks for count, even if it decides earlier.
-            rounds = subject.drivers[-1].rounds if subject.in_rounds else report["cost"]["rounds"]
+            rounds = (
+                subject.attempt.drivers[-1].rounds
+                if subject.design.in_rounds
+                else report["cost"]["rounds"]
+            )
             costs = [
                 (rounds, test.max_rounds, "rounds"),
                 (report["cost"]["messages"], test.max_messages, "messages"),
@@ -310,7 +316,9 @@ def _outcome_of_exercised(verdict: Verdict, subject: Subject) -> str:
     outcomes = {line["name"]: line["verdict"] for line in verdict.json["requirements"]}
     untested = {name for name, outcome in outcomes.items() if outcome == "not-tested"}
     tested = outcomes.keys() - untested - {"no-exception"}
-    of_class = {predicate.name for predicate in subject.properties}
+    of_class = {
+        predicate.name for predicate in subject.design.predicates if predicate.kind != "lemma"
+    }
     if verdict.outcome != "not-tested" or not tested or not untested or untested & of_class:
         return verdict.outcome
     return "no-violation" if "no-violation" in outcomes.values() else "proved"

@@ -28,7 +28,7 @@ from quorate._api.instants import TIMER_MS_MAX, timer_ms
 from quorate._api.problems import as_value
 from quorate._api.roles import Constant
 from quorate._api.values import Value
-from quorate._design.declaration import Declaration
+from quorate._design.design import Design
 from quorate._errors import Cancelled, ProtocolError
 from quorate._proofs.patterns import UNSET, Datum, Patterns, Seen, ballot_of, number_of
 from quorate._proofs.stand_ins import (
@@ -61,33 +61,33 @@ _CATCHING = ("PUSH_EXC_INFO", "SETUP_FINALLY", "SETUP_WITH")
 _ATTRIBUTE_HOOKS = ("__getattribute__", "__setattr__", "__delattr__")
 
 
-def machine(subject: Declaration, values: int, settings: dict[str, Any]) -> Machine | str:
+def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | str:
     """Returns the machine of a class, or a clause that says why it can have none."""
-    if subject.has_tasks or subject.members.actions:
+    if design.has_tasks or design.members.actions:
         return "it has actions or handlers that wait; write it with on_message and on_timer"
-    if not subject.members.has_inputs:
+    if not design.members.has_inputs:
         return "it has no on_input"
 
     for name in _ATTRIBUTE_HOOKS:
-        hook = getattr(subject.cls, name)
+        hook = getattr(design.cls, name)
         if hook is not getattr(object, name):
             where = f"line {hook.__code__.co_firstlineno}" if inspect.isfunction(hook) else "it"
             return f"{where} defines {name}, which this proof would skip; use a property"
-    if not subject.variables or subject.inspection.needs_exact_types:
+    if not design.variables or design.inspection.needs_exact_types:
         return "it inspects itself or its data, as with type(x); use plain attributes"
 
-    for name in subject.variables:
-        member = inspect.getattr_static(subject.cls, name, None)
+    for name in design.variables:
+        member = inspect.getattr_static(design.cls, name, None)
         if hasattr(type(member), "__set__") and not isinstance(member, property | Constant):
             return f"self.{name} is a descriptor, which may keep state out of sight; use a property"
 
-    for function in subject.inspection.functions:
+    for function in design.inspection.functions:
         line = _line_of_identity_test(function.__code__, function.__globals__)
         if line:
             return f"line {line} compares two objects by their identity; write =="
 
     try:
-        return Machine(subject, values, settings)
+        return Machine(design, values, settings)
     except Interrupted:
         return str((dialogue().interruption or {})["Refuses"])
 
@@ -475,11 +475,11 @@ def _lazy_subclass(cls: type, names: Iterable[str]) -> type:
 class Machine:
     """The handlers of one anonymous process. `anonymous.rs` calls the public methods."""
 
-    def __init__(self, subject: Declaration, values: int, settings: dict[str, Any]) -> None:
-        self._subject = subject
-        self.is_own = subject.inspection.is_own
+    def __init__(self, design: Design, values: int, settings: dict[str, Any]) -> None:
+        self._design = design
+        self.is_own = design.inspection.is_own
         self.values = values
-        constants = {id(subject.constants[name]): value for name, value in settings.items()}
+        constants = {id(design.constants[name]): value for name, value in settings.items()}
         self.group = types.SimpleNamespace(constants=constants)
         self.patterns = Patterns()
         #: The loops over processes that are known to do nothing but send.
@@ -487,13 +487,13 @@ class Machine:
 
         #: The objects that the state must not hold, because a copy would hide that they are shared.
         self.shared: Seen = {}
-        for address, (thing, use) in subject.inspection.shared.items():
+        for address, (thing, use) in design.inspection.shared.items():
             self.shared[address] = thing, f"all processes share, as {use.name}; make a new one"
 
         #: Whether the user's code has a `try` or a `with`. Only then is a step traced for them.
         self._may_catch = any(
             instruction.opname in _CATCHING
-            for function in subject.inspection.functions
+            for function in design.inspection.functions
             for instruction, _ in instructions(function.__code__)
         )
 
@@ -506,9 +506,9 @@ class Machine:
         #: The pattern of the name of each timer, by its index.
         self._timers: dict[int, int] = {}
 
-        first_values = subject.members.first_values
-        for name in subject.variables:
-            if isinstance(getattr(subject.cls, name, None), property | Constant):
+        first_values = design.members.first_values
+        for name in design.variables:
+            if isinstance(getattr(design.cls, name, None), property | Constant):
                 continue
             kind, first = "Volatile", self.unset
             if name in first_values:
@@ -516,13 +516,13 @@ class Machine:
             self.index_of[name] = len(self.declared)
             self.declared.append({"name": name, "kind": kind, "initial": first["pattern"]})
 
-        self._class = _lazy_subclass(subject.cls, self.index_of)
-        by_address = {id(it.__globals__): it.__globals__ for it in subject.inspection.functions}
+        self._class = _lazy_subclass(design.cls, self.index_of)
+        by_address = {id(it.__globals__): it.__globals__ for it in design.inspection.functions}
         self._modules = list(by_address.values())
 
     def is_durable(self, name: str) -> bool:
         """Returns true if an attribute survives a crash."""
-        return name in self._subject.members.first_values
+        return name in self._design.members.first_values
 
     def timer_variable(self, pattern: int) -> int:
         """Returns the index of the timer whose name has this pattern."""
@@ -567,16 +567,16 @@ class Machine:
             reply = {"Fails": self._describe_failure(error)}
 
         # The handler may have caught the interruption, and what it has done since then is void.
-        self._subject.inspection.check_shared("a handler")
+        self._design.inspection.check_shared("a handler")
         return json.dumps(step.dialogue.interruption or reply)
 
     def _call_handler(self, process: Any, event: Any) -> None:
         # A handler is looked up in the class, because an attribute may have its name.
         cls: Any = self._class
-        members = self._subject.members
+        members = self._design.members
         match event:
             case "Boot":
-                for name, content in members.defaults.items():
+                for name, content in members.defaults:
                     setattr(process, name, content)
                 cls.__init__(process)
                 cls.start(process)

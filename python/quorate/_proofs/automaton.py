@@ -23,9 +23,11 @@ from quorate._api.counts import Count, Oracle
 from quorate._api.step import Step
 from quorate._api.threshold import alphabet
 from quorate._api.values import Value
-from quorate._design.declaration import Declaration
 from quorate._errors import ProtocolError
-from quorate._execution.driver import Driver
+from quorate._execution.compiled.executor import CompiledExecutor
+from quorate._execution.executor import Call
+from quorate._execution.handlers import Handlers, Setup
+from quorate._execution.runtime import Runtime
 from quorate._freezing.objects import Record, attributes_of
 
 #: The largest numbers of states, of paths through all handlers, and of messages in one step.
@@ -37,13 +39,11 @@ MESSAGES_MAX = 32
 BOTTOM = 65535
 
 
-def automaton(
-    subject: Declaration, values: list[str]
-) -> tuple[str, list[list[_core.Frozen]] | None]:
+def automaton(runtime: Runtime, values: list[str]) -> tuple[str, list[list[_core.Frozen]] | None]:
     """Returns the automaton and the messages of each step, or why there is none and `None`."""
     try:
-        reader = _Reader(subject, values)
-        frozen = [list(map(subject.codec.freeze, step)) for step in reader.messages]
+        reader = _Reader(runtime, values)
+        frozen = [list(map(runtime.codec.freeze, step)) for step in reader.messages]
         return json.dumps(reader.read()), frozen
     except ProtocolError as error:
         return str(error), None
@@ -52,21 +52,22 @@ def automaton(
 class _Reader:
     """Explores the local states of a class. Its methods raise `ProtocolError` if they cannot."""
 
-    def __init__(self, subject: Declaration, values: list[str]) -> None:
-        self.subject = subject
+    def __init__(self, runtime: Runtime, values: list[str]) -> None:
+        self.runtime = runtime
         #: The names of the values that can be proposed.
         self.values = values
         self.oracle = Oracle()
-        # With an oracle, no handler can read the driver's n and f, so any size will do.
-        self.driver = Driver(subject, 2, 0, len(values), None, self.oracle)
+        # With an oracle, no handler can read n and f, so any size will do.
+        self.handlers = Handlers(runtime, Setup(2, 0, len(values), None, {}), self.oracle)
+        self.executor = CompiledExecutor(self.handlers)
         #: The number of each local state, in the order of discovery.
         self.states: dict[_core.Frozen, int] = {}
         self.paths = 0
 
-        with subject.refusing_exceptions("messages"):
-            step = Step(self.driver, "messages", 0, ())
-            blank = self.constant("__init__", lambda: self.driver.blank(step))
-            steps = range(subject.cls.phase_rounds)
+        with runtime.refusing_exceptions("messages"):
+            step = Step(self.handlers, "messages", 0, ())
+            blank = self.constant("__init__", lambda: self.handlers.blank(step))
+            steps = range(runtime.design.cls.phase_rounds)
             #: The messages that can be sent in each step.
             self.messages = self.constant(
                 "messages", lambda: [alphabet(blank, number) for number in steps]
@@ -74,7 +75,7 @@ class _Reader:
         if max(map(len, self.messages)) > MESSAGES_MAX:
             raise ProtocolError(f"it has over {MESSAGES_MAX} different messages: take fewer values")
 
-        with subject.refusing_exceptions("phases"):
+        with runtime.refusing_exceptions("phases"):
             # Adding `Count(0)` makes a count of a plain int too.
             self.phases, divisor = self.constant(
                 "phases", lambda: (Count(0) + blank.phases())._integral()
@@ -117,10 +118,9 @@ class _Reader:
 
     def call(self, name: str, step: int, state: Any, arguments: Any = ()) -> tuple[int, Any]:
         """Runs a handler. Returns the number of the next state, and what it sent or decided."""
-        codec = self.subject.codec
-        after, effects, _, error, *_ = self.driver.step(
-            name, 0, step + 1, state, codec.freeze(arguments), ()
-        )
+        codec = self.runtime.codec
+        call = Call(name, 0, step + 1, state, codec.freeze(arguments), ())
+        after, effects, _, error = self.executor.step(call).result
         if error:
             raise ProtocolError(f"on some path {name} raises {error}")
         number = self.number_of(after, before=state)
@@ -132,7 +132,7 @@ class _Reader:
 
     def number_of(self, state: _core.Frozen, before: _core.Frozen) -> int:
         """Returns the number of the state that a step has made of `before`."""
-        codec = self.subject.codec
+        codec = self.runtime.codec
         earlier = codec.thaw(before)
         attributes = attributes_of(codec, state)
 
@@ -167,7 +167,7 @@ class _Reader:
     def describe(self, state: _core.Frozen) -> str:
         """Returns a state as a report shows it, such as "value = attack, not strong"."""
         fields = []
-        for name, value in self.subject.codec.thaw(state).items():
+        for name, value in self.runtime.codec.thaw(state).items():
             if isinstance(value, bool):
                 fields.append(name if value else f"not {name}")
             elif isinstance(value, Value) and value < len(self.values):
@@ -178,7 +178,7 @@ class _Reader:
 
     def start(self, value: int) -> Any:
         """Returns the number of the state in which a process with this input begins."""
-        empty = self.subject.codec.freeze(Record())
+        empty = self.runtime.codec.freeze(Record())
         # The step before the first is round 0.
         return self.constant("start", lambda: self.call("start", -1, empty, (Value(value),))[0])
 
@@ -192,7 +192,7 @@ class _Reader:
             if number not in rules[step]:
                 rules[step][number] = self.rule(step, number, pending)
 
-        cls = self.subject.cls
+        cls = self.runtime.design.cls
         king = cls.phase_rounds - 1 if cls.has_king else None
         body = {
             "schedule": {"prologue": 0, "phase": cls.phase_rounds, "king": king},

@@ -24,7 +24,9 @@ static IS_CONFINED: AtomicBool = AtomicBool::new(false);
 pub(crate) fn confined<T: Send>(work: impl FnOnce() -> T + Send) -> PyResult<T> {
     let confine_and_work = || {
         let sockets: Option<Vec<u32>> = Python::attach(|py| {
-            py.import("quorate._execution.isolation.outside")?.call_method0("prepare_thread")?.extract()
+            py.import("quorate._execution.isolation.outside")?
+                .call_method0("prepare_thread")?
+                .extract()
         })?;
         let is_confined = sockets.is_some_and(|sockets| kernel::confine(&sockets).is_ok());
         IS_CONFINED.store(is_confined, Ordering::Relaxed);

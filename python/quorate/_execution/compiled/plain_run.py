@@ -23,11 +23,12 @@ from typing import Any
 from quorate._api.remote_calls import DURABLE
 from quorate._api.step import Step
 from quorate._core import Frozen
-from quorate._errors import NeedsNumbers, ProtocolError
-from quorate._execution import diagnosis
+from quorate._errors import ProtocolError
+from quorate._execution.compiled.joins import Joins
+from quorate._execution.compiled.runner import Runner
 from quorate._execution.compiled.tasks import FRAMES, close
-from quorate._execution.driver import Driver
-from quorate._execution.handlers import Call, Result
+from quorate._execution.executor import Call, Repetition, Result
+from quorate._execution.handlers import Handlers
 from quorate._freezing.objects import attributes_of
 from quorate._freezing.orders import Different
 from quorate._source.places import Place
@@ -45,8 +46,8 @@ def _copy(thing: Any) -> Any:
 class _CopyingStep(Step):
     """A step that keeps a copy of each message that it sends."""
 
-    def __init__(self, driver: Driver, call: Call) -> None:
-        super().__init__(driver, call.handler, call.me, call.choices, call.answers)
+    def __init__(self, handlers: Handlers, call: Call) -> None:
+        super().__init__(handlers, call.handler, call.me, call.choices, call.answers)
         self.copies: dict[Frozen, Any] = {}
 
     def message(self, message: Any, place: Place | None = None, to: int = 0) -> Frozen:
@@ -64,10 +65,15 @@ class _CopyingStep(Step):
         raise AssertionError("the effects of this step were found to be those of the engines")
 
 
-class PlainRun:
+class PlainRun(Repetition):
     """The objects of one run, each stored under its process and its frozen form in the engines."""
 
-    def __init__(self) -> None:
+    def __init__(self, handlers: Handlers) -> None:
+        self._handlers = handlers
+        self._codec = handlers.codec
+        self._runner = Runner(handlers)
+        self._joins = Joins(handlers.runtime)
+
         #: It has lists, because twins (two copies of a traitor) have one name and may be equal.
         self.processes: dict[tuple[int, Frozen], list[Any]] = collections.defaultdict(list)
         #: The first step that has led to each state.
@@ -79,23 +85,10 @@ class PlainRun:
         self.coroutines: list[dict[str, Any]] = []
 
     def close(self) -> None:
-        """Ends the coroutines that still wait. `class.rs` calls it."""
         for stacks in self.coroutines:
             close(stacks)
 
-    def repeat(self, driver: Driver, fields: tuple[Any, ...], expected: Result) -> None:
-        """Takes the next step, and raises an error if its result differs. `steps.rs` calls it."""
-        call = Call(*fields)
-        if driver.roles[call.me].is_replayed:
-            # Its objects are real already. What is left is to use plain numbers for its times.
-            try:
-                result, _ = driver.replayer.step(call, is_shown=True)
-            except NeedsNumbers as error:
-                driver.subject.start_again_for(error)
-            if result != expected:
-                raise diagnosis.nondeterministic(driver, call)
-            return
-
+    def repeat(self, call: Call, expected: Result) -> None:
         steps = [(call, expected)]
 
         # The engines may leave one state twice, but the first time has used up its object. So
@@ -105,13 +98,13 @@ class PlainRun:
             steps.append((call, result))
 
         for call, result in reversed(steps):
-            self._take(driver, call, result)
+            self._take(call, result)
 
-    def _take(self, driver: Driver, call: Call, expected: Result) -> None:
+    def _take(self, call: Call, expected: Result) -> None:
         """Runs one handler on the object that is in the call's state, and compares the result."""
-        step = _CopyingStep(driver, call)
+        step = _CopyingStep(self._handlers, call)
         if call.handler == "start":
-            process = driver.process(self._disk(driver, call), step)
+            process = self._handlers.process(self._disk(call), step)
             step.coroutines = {}
             self.coroutines.append(step.coroutines)
         else:
@@ -119,42 +112,42 @@ class PlainRun:
             step.coroutines = process._quorate.coroutines
             object.__setattr__(process, "_quorate", step)
 
-        retry = call._replace(is_retry=driver.only_repeats_calls(call, expected))
-        actual = driver.run(retry, process, self._arguments(driver, call), is_plain=True)
+        retry = call._replace(is_retry=self._runner.only_repeats_calls(call, expected))
+        actual = self._runner.run(retry, process, self._arguments(call), is_plain=True)
 
         # A real coroutine keeps its place and its variables to itself, so those are not compared.
         state, effects, draws, exception = expected
-        visible = attributes_of(driver.codec, state)
+        visible = attributes_of(self._codec, state)
         visible.pop(FRAMES, None)
-        comparable = (driver.codec.freeze(visible), effects, draws, exception)
+        comparable = Result(self._codec.freeze(visible), effects, draws, exception)
         try:
-            is_same = driver.join(comparable, actual, False) == comparable
+            is_same = self._joins.join(comparable, actual, False) == comparable
         except Different:
             is_same = False
         if not is_same:
             raise ProtocolError(
                 f"On plain Python objects, {call.handler} of p{call.me} does not do what it did on "
                 "a copy of the state. It may use only the values of its attributes and arguments.",
-                driver.subject.head(call.handler),
+                self._handlers.design.head(call.handler),
             )
 
         if not exception:
             self.origins.setdefault((call.me, state), (call, expected))
-            self._keep(driver, step, process, expected)
+            self._keep(step, process, expected)
 
-    def _disk(self, driver: Driver, call: Call) -> dict[str, Any]:
+    def _disk(self, call: Call) -> dict[str, Any]:
         """Returns the durable attributes at a boot: copies of what was stored, or first values."""
         return {
-            name: _copy(self.stored.get((call.me, name, value), driver.codec.thaw(value)))
-            for name, value in attributes_of(driver.codec, call.state).items()
+            name: _copy(self.stored.get((call.me, name, value), self._codec.thaw(value)))
+            for name, value in attributes_of(self._codec, call.state).items()
         }
 
-    def _arguments(self, driver: Driver, call: Call) -> Any:
+    def _arguments(self, call: Call) -> Any:
         """Returns the arguments of a handler, with copies of the messages that were really sent."""
 
         def delivered(pair: Frozen) -> tuple[Any, Any]:
             # If no step has sent the message, it is a lie, and only its thawed form exists.
-            sender, thawed = driver.codec.thaw(pair)
+            sender, thawed = self._codec.thaw(pair)
             frozen = pair.parts()[1]
             return sender, _copy(self.messages.get((sender, frozen), thawed))
 
@@ -162,21 +155,21 @@ class PlainRun:
             return tuple(map(delivered, call.arguments.parts()))
         if call.handler == "on_message":
             return delivered(call.arguments)
-        return driver.codec.thaw(call.arguments)
+        return self._codec.thaw(call.arguments)
 
-    def _keep(self, driver: Driver, step: _CopyingStep, process: Any, result: Result) -> None:
+    def _keep(self, step: _CopyingStep, process: Any, result: Result) -> None:
         """Keeps the process, its durable attributes and its messages for later steps."""
         state, effects, _, _ = result
         self.processes[step.me, state].append(process)
 
-        for name, value in attributes_of(driver.codec, state).items():
-            if name in driver.roles[step.me].first_values or name in DURABLE:
+        for name, value in attributes_of(self._codec, state).items():
+            if name in self._handlers.roles[step.me].first_values or name in DURABLE:
                 self.stored[step.me, name, value] = _copy(vars(process)[name])
 
         for effect in effects.parts():
             frozen_kind, *operands = effect.parts()
-            kind = driver.codec.thaw(frozen_kind)
-            if kind == "send" and driver.in_rounds:
+            kind = self._codec.thaw(frozen_kind)
+            if kind == "send" and self._handlers.in_rounds:
                 # Its operand is a table, whose parts are receivers and messages in turn.
                 messages = operands[0].parts()[1::2]
             elif kind in ("send", "broadcast"):

@@ -23,7 +23,7 @@ import contextlib
 import inspect
 from asyncio import CancelledError
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NoReturn
 
 from quorate import _core
 from quorate._api.classes import Protocol
@@ -34,7 +34,9 @@ from quorate._api.remote_calls import (
     REQUESTS,
     RESUMABLE,
     WAITING,
+    CallId,
     CallNumber,
+    OpenCall,
     Origin,
     Reply,
     Request,
@@ -42,12 +44,14 @@ from quorate._api.remote_calls import (
     Wait,
 )
 from quorate._api.step import READS_ME, Step, TimerStart
-from quorate._api.waits import Awaitable, discard, running
+from quorate._api.waits import Awaitable, ServiceCall, discard, running
 from quorate._coroutines import aliases
 from quorate._coroutines.continuations import Continuation, Frame, Programs
 from quorate._errors import Cancelled, NeedsReplay, ProtocolError, Unfreezable
+from quorate._execution.handlers import Handlers
 from quorate._execution.services import finish, method_of
 from quorate._freezing.objects import Record
+from quorate._source.places import Place
 
 #: The places and the variables of the tasks.
 FRAMES = "(frames)"
@@ -119,10 +123,13 @@ class Tasks:
     them. `running` puts them back.
     """
 
-    def __init__(self, process: Any, programs: Programs, is_retry: bool) -> None:
+    has_event_loop = False
+
+    def __init__(self, handlers: Handlers, process: Any, is_retry: bool) -> None:
+        self._handlers = handlers
         self.process = process
         self.step: Step = process._quorate
-        self._programs = programs
+        self._programs = programs = handlers.design.programs
 
         # The constants at the top of this file explain these.
         self._attributes: dict[str, Any] = object.__getattribute__(process, "__dict__")
@@ -186,6 +193,10 @@ class Tasks:
 
     def _store(self, resumable: list[str]) -> None:
         """Writes the tasks into the attributes, in one form for all equal situations."""
+        assert self.waits.keys() >= set(resumable), "only a task that waits can go on"
+        assert all(name.partition("/")[0] in self.waits for name in self._stacks), (
+            "a task that waits for nothing would never go on"
+        )
         if self._accepted:
             self._attributes[REQUESTS] = self._accepted, tuple(sorted(self._open_requests()))
 
@@ -241,9 +252,9 @@ class Tasks:
         self.origin = wait.origin
         return wait.kind != "until" or self._holds(self._awaited(name))
 
-    def method_of(self, process: int, name: str) -> Any:
+    def method_of(self, process: int, name: str) -> Callable[..., Any] | None:
         """Returns the method that a call names, or raises `AttributeError`."""
-        return method_of(self.step, process, name)
+        return method_of(self._handlers, self.step, process, name)
 
     def note_made(self, awaitable: Awaitable) -> None:
         """Notes that something is yet to be awaited, which must happen in this step."""
@@ -255,6 +266,14 @@ class Tasks:
             return False
         self.unawaited.remove(awaitable)
         return True
+
+    def refuse(self, message: str, place: Place | None, kind: type[ProtocolError]) -> NoReturn:
+        """Refuses the class, even if the handler catches the exception."""
+        self.step.refuse(message, place, kind)
+
+    def need_numbers(self) -> NoReturn:
+        """It is never called, because a compiled handler gets no time from Python's clock."""
+        raise AssertionError("only an event loop has times without numbers")
 
     def require_engine_clock(self) -> None:
         """Does nothing, because a compiled handler can keep an instant that has no number."""
@@ -391,7 +410,7 @@ class Tasks:
             return Continuation(self._programs, [self._programs.first_frame(coroutine)])
         return _Native(coroutine)
 
-    def send_without_reply(self, call: tuple[Any, str, tuple[Any, ...]]) -> None:
+    def send_without_reply(self, call: ServiceCall) -> None:
         """Sends a call that has no number, so that the service sends no reply."""
         receiver, method, arguments = call
         Protocol.send(self.process, receiver, Request(None, method, arguments))
@@ -400,7 +419,7 @@ class Tasks:
         """Runs the method that another process calls. An `async def` becomes a task."""
         self.origin = Origin(caller, request.number, request.method)
         try:
-            role = self.step.group.roles[self.step.me]  # type: ignore[attr-defined]
+            role = self._handlers.roles[self.step.me]
             result = role.serve(self.process, request.method, request.arguments)
         except BaseException as error:
             self._finish(None, error)
@@ -413,10 +432,11 @@ class Tasks:
 
     def _finish(self, result: Any, error: BaseException | None) -> None:
         """Ends a task or an atomic method."""
-        finish(self.process, self.origin, result, error)
+        finish(self._handlers, self.process, self.origin, result, error)
 
     def _receive(self, sender: Any, reply: Reply) -> None:
         """Gives a reply to the task that waits for it, and resumes that if its wait is over."""
+        assert reply.number is not None, "a call without a number gets no reply"
         call = (sender, reply.number)
         # The reply is no longer in flight, so its number is free again.
         self._abandoned.discard(call)
@@ -542,7 +562,10 @@ class Tasks:
         self.waits[name] = wait
 
     def _leave(
-        self, scope: Scope, error: BaseException | None, new_timers: dict[str, Any]
+        self,
+        scope: Scope,
+        error: BaseException | None,
+        new_timers: dict[str, tuple[Awaitable, TimerStart]],
     ) -> BaseException | None:
         """Ends a scope whose function has returned or raised `error`.
 
@@ -619,10 +642,10 @@ class Tasks:
             repeatable = step.group.codec.thaw(step.freeze("call", awaited.calls, awaited.place))
 
         # If the first wait after a timeout makes the same calls, they keep their numbers. So a
-        # loop of retries has finitely many states (see `Driver.only_repeats_calls`).
+        # loop of retries has finitely many states (see `Runner.only_repeats_calls`).
         timed_out = self._timed_out
         self._timed_out = None
-        calls: list[tuple[Any, Any]] = []
+        calls: list[OpenCall] = []
         if timed_out is not None and repeatable is not None and timed_out.repeatable == repeatable:
             calls += timed_out.calls
             self._repeated.update(calls)
@@ -645,7 +668,7 @@ class Tasks:
             scopes=scopes,
         )
 
-    def _new_number(self, task: str, to: Any, taken: list[tuple[Any, Any]]) -> Any:
+    def _new_number(self, task: str, to: int, taken: list[OpenCall]) -> CallId:
         """Returns a number for a call to `to` that no reply in flight can have.
 
         One part of it counts the boots, since replies may outlive a crash. `taken` has the earlier

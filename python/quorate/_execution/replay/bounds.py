@@ -15,7 +15,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from quorate._api.remote_calls import Request
-from quorate._execution.handlers import Call
+from quorate._execution.executor import Call
 from quorate._execution.stacks import running_frames
 from quorate._source.files import MissingSource, source_of_file
 from quorate._source.places import Place, shown
@@ -36,6 +36,23 @@ class Bounds(NamedTuple):
     iterations: int
     overlaps: int
     cancellations: int
+
+
+class BoundMet(NamedTuple):
+    """A bound that a process has gone beyond."""
+
+    #: A phrase such as "3 iterations of the loop at app.py:12".
+    phrase: str
+    #: The class attribute that raises it, if one does.
+    setting: str | None = None
+    #: The class of an exception that a task has raised, and that nothing has awaited by then.
+    unawaited: str | None = None
+
+    def __str__(self) -> str:
+        if self.unawaited is None:
+            return self.phrase
+        remark = f"a task has raised {self.unawaited}, and nothing has awaited it by then"
+        return f"{self.phrase} ({remark})"
 
 
 def _while_loops(file: str) -> dict[int, int]:
@@ -71,27 +88,27 @@ class Counts:
         #: Where only random runs are made, no bound has any effect.
         self._is_searched = is_searched
         self._counts: collections.Counter[Any] = collections.Counter()
-        #: The phrase for the first bound that the process has gone beyond.
-        self.beyond: str | None = None
+        #: The first bound that the process has gone beyond.
+        self.beyond: BoundMet | None = None
         #: The phrase for the first thing that it has repeated as a process does that never rests.
         self.endless: str | None = None
 
-    def exceed(self, bound: str) -> None:
-        """Notes that the process goes beyond a bound, which is a phrase such as "1 overlap"."""
+    def exceed(self, bound: BoundMet) -> None:
+        """Notes that the process goes beyond a bound."""
         if self.beyond is None and self._is_searched:
             self.beyond = bound
 
     def note_unawaited(self, exception: str) -> None:
         """Says that a bound, if one is met, may hide that nobody ever awaits a failed task."""
-        remark = f" (a task has raised {exception}, and nothing has awaited it by then)"
-        if self.beyond is not None and not self.beyond.endswith(remark):
-            self.beyond += remark
+        if self.beyond is not None:
+            self.beyond = self.beyond._replace(unawaited=exception)
 
     def _count(self, what: Any, most: int, noun: str, rest: Callable[[], str]) -> None:
         """Counts one more of something, of which a search admits `most`."""
         self._counts[what] += 1
         if self._counts[what] > most:
-            self.exceed(f"{most} {noun}{'' if most == 1 else 's'} {rest()}")
+            phrase = f"{most} {noun}{'' if most == 1 else 's'} {rest()}"
+            self.exceed(BoundMet(phrase, "max_iterations"))
         if self.endless is None and self._counts[what] > max(most, REPEATS_OF_LONG_RUN):
             self.endless = f"{self._counts[what]} {noun}s {rest()}"
 
@@ -138,10 +155,11 @@ class Counts:
         """Returns true if a search admits one more overlap."""
         return self._counts["(overlap)"] < self._bounds.overlaps
 
-    def bound_on_overlaps(self) -> str:
-        """Returns the phrase for the bound on overlaps."""
+    def bound_on_overlaps(self) -> BoundMet:
+        """Returns the bound on overlaps."""
         most = self._bounds.overlaps
-        return f"{most} event{'' if most == 1 else 's'} while an event loop is busy"
+        phrase = f"{most} event{'' if most == 1 else 's'} while an event loop is busy"
+        return BoundMet(phrase, "max_overlaps")
 
     def count_spin(self, place: Place | None) -> None:
         """Counts a step that has ended only because its cascade has no end."""
@@ -149,6 +167,7 @@ class Counts:
         if self._counts["(spin)"] > self._bounds.iterations:
             self.exceed(self.bound_on_spinning(place))
 
-    def bound_on_spinning(self, place: Place | None) -> str:
-        """Returns the phrase for the bound on such steps."""
-        return f"{self._bounds.iterations} interruptions of the busy loop at {shown(place)}"
+    def bound_on_spinning(self, place: Place | None) -> BoundMet:
+        """Returns the bound on such steps."""
+        phrase = f"{self._bounds.iterations} interruptions of the busy loop at {shown(place)}"
+        return BoundMet(phrase, "max_iterations")

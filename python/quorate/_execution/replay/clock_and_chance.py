@@ -16,7 +16,7 @@ from quorate._api.instants import reading_of, suspend
 from quorate._api.step import Step, TimerStart
 from quorate._errors import NeedsNumbers, ProtocolError
 from quorate._execution.handlers import Handlers
-from quorate._execution.replay.bounds import Bounds, Counts
+from quorate._execution.replay.bounds import BoundMet, Bounds, Counts
 from quorate._execution.replay.transactions import Transactions
 from quorate._execution.stacks import running_place
 from quorate._source.places import shown
@@ -87,9 +87,9 @@ class Surroundings(worlds.World):
         #: Whether timers and messages keep to durations that the engines follow.
         self._is_timed = handlers.is_synchronous or handlers.has_clocks
         #: Whether each reading is a `float`, and whether the engines give its number.
-        self._has_floats = self._role in handlers.subject.numeric_roles  # type: ignore[attr-defined]
+        self._has_floats = self._role in dict(handlers.runtime.choices.with_floats)
         self.has_engine_clock = self._has_floats and handlers.has_clocks
-        self._is_coarse = handlers.has_coarse_clock
+        self._is_coarse = handlers.setup.has_coarse_clock
         #: The number of readings so far, without those by which `asyncio` sets its timers.
         self._reading_count = 0
         #: The clock of the engines at the latest event, and the latest reading that code has got.
@@ -113,12 +113,12 @@ class Surroundings(worlds.World):
         self._id_count = 0
         self._seeded: dict[random.Random, random.Random] = {}
         self._caches: dict[Any, Any] = {}
-        self._subject: Any = handlers.subject
-        self.transactions = Transactions(handlers.subject.inspection)
+        self._runtime = handlers.runtime
+        self.transactions = Transactions(handlers.design.inspection)
 
         #: The errors for what the code has dropped without awaiting it, in the latest callback.
         self.forgotten: list[ProtocolError] = []
-        bounds = Bounds(*handlers.replay_bounds)
+        bounds = Bounds(*handlers.setup.replay_bounds)
         self.counts = Counts(bounds, handlers.has_duplicates, not self.has_engine_clock)
 
     def use_step(self, step: Step) -> None:
@@ -285,7 +285,7 @@ class Surroundings(worlds.World):
             return options[index]
 
         # A second draw would multiply the steps that a search makes only to drop them.
-        self.counts.exceed(f"{len(options)} {what} at {shown(running_place())}{remark}")
+        self.counts.exceed(BoundMet(f"{len(options)} {what} at {shown(running_place())}{remark}"))
         return others[(self.timeline.now + len(self.step.draws) + self._me) % len(others)]
 
     def unique_bytes(self, count: int) -> bytes:
@@ -303,7 +303,7 @@ class Surroundings(worlds.World):
         return self._caches
 
     def note_database(self, connection: Any) -> None:
-        self._subject.roles_with_sqlite.add(self._role)
+        self._runtime.roles_with_sqlite.add(self._role)
         self.transactions.connections.append(connection)
 
     def forget_coroutine(self, coroutine: Any) -> None:

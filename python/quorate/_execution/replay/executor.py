@@ -24,19 +24,31 @@ import collections
 import contextlib
 import dataclasses
 import threading
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from types import FrameType
 from typing import Any, NamedTuple
 
 from quorate import _core
 from quorate._api.instants import Suspended, with_answers
-from quorate._api.remote_calls import ABANDONED, INCARNATION, REQUESTS, RESUMABLE, WAITING, Reply
-from quorate._api.step import Step
+from quorate._api.remote_calls import (
+    ABANDONED,
+    INCARNATION,
+    REQUESTS,
+    RESUMABLE,
+    WAITING,
+    OpenCall,
+    Reply,
+)
+from quorate._api.step import READS_ME, Draw, Step
 from quorate._design.coverage import Mistakes
+from quorate._design.design import Design
 from quorate._errors import Cancelled, ProtocolError, Unfreezable
-from quorate._execution import diagnosis
-from quorate._execution.handlers import Call, Handlers, Result
+from quorate._execution.executor import AttributeUse, Call, Executor, Repetition, Report, Result
+from quorate._execution.handlers import Handlers
 from quorate._execution.isolation.module_state import one_at_a_time
+from quorate._execution.listings import run_traced
+from quorate._execution.refusals import hidden_mistake, nondeterministic
+from quorate._execution.replay.bounds import BoundMet
 from quorate._execution.replay.clock_and_chance import Numbers, read_engine_clock
 from quorate._execution.replay.live_process import (
     CALLBACKS_MAX,
@@ -44,40 +56,28 @@ from quorate._execution.replay.live_process import (
     SPINNING_CALLBACKS_MAX,
     Live,
 )
-from quorate._execution.replay.with_floats import Event, Repetition
+from quorate._execution.replay.states import BEYOND_BOUNDS, HISTORY, OPTIONAL, Hidden
+from quorate._execution.replay.with_floats import Event, FloatRepetition
 from quorate._execution.stacks import waiting_frame, waiting_place
 from quorate._freezing.objects import Record, attributes_of
 from quorate._source.places import PACKAGE, Place, is_library, is_of_python
 
-#: The attribute with the name of the history.
-HISTORY = "(history)"
-#: The actions that may never be taken, and the mark of a state that a search drops, as in
-#: `protocol.rs`.
-OPTIONAL = "(optional)"
-BEYOND_BOUNDS = "(beyond bounds)"
-
 #: The number of processes that are kept alive, so that one next step of each needs no replay.
 KEPT_MAX = 200
 
+#: The number of steps that are run once more after the check. A replay has repeated most of its
+#: steps already, and each further time is slow.
+AUDITED_MAX = 10
+
 #: The modules whose objects a copy replaces faithfully, beside the user's own.
 _PLAIN_MODULES = ("builtins", "collections", "fractions", "types", PACKAGE)
-
-
-class Hidden(NamedTuple):
-    """What a state has in the place of an attribute that is not plain data."""
-
-    cls: str
-
-
-# A report shows it as `object(Lock)`.
-Hidden.__name__ = "object"
 
 
 @dataclasses.dataclass(eq=False)
 class History:
     """An event with all that came before it."""
 
-    replayer: Replayer
+    executor: ReplayExecutor
     #: Without an earlier history, the process begins in the state of `event`.
     earlier: History | None
     event: Call
@@ -89,7 +89,7 @@ class History:
     #: What the process has done and become. A repetition must give the same.
     outcome: _core.Frozen | None = None
     #: The calls whose replies it awaits.
-    calls: frozenset[Any] = frozenset()
+    calls: frozenset[OpenCall] = frozenset()
     has_tasks: bool = False
     name: str = ""
 
@@ -118,11 +118,14 @@ class Histories:
         number = hash(key) % 2**64
         while self._keys.setdefault(f"{number:x}", key) != key:
             number += 1
+        assert history.outcome is not None, "a repetition needs something to be compared with"
         history.name = f"{number:x}"
         return self.by_name.setdefault(history.name, history)
 
     def keep(self, history: History, live: Live) -> None:
         """Keeps a process that has just had a history."""
+        assert self.by_name.get(history.name) is history, "only a named history is looked up"
+        assert history.callbacks == len(live.marks), "the process has run as far as its history"
         older = self._kept.pop((history.name, threading.get_ident()), None)
         self._kept[history.name, threading.get_ident()] = live
         if older is None and len(self._kept) > KEPT_MAX:
@@ -169,28 +172,48 @@ class _Stop(NamedTuple):
     #: The number of callbacks since the event, or `None` if the step ends where its attempt has.
     callbacks: int | None
     is_chosen: bool
-    #: The phrase for the bound that it is beyond, if there is one.
-    beyond: str | None = None
+    #: The bound that it is beyond, if there is one.
+    beyond: BoundMet | None = None
 
 
-class Replayer:
-    """The steps of the replayed processes in one group and one model."""
+class ReplayExecutor(Executor):
+    """The steps of the replayed processes in one setup."""
 
-    def __init__(self, handlers: Handlers, describe: Callable[[BaseException], str]) -> None:
+    def __init__(self, handlers: Handlers, histories: Histories) -> None:
         self._handlers = handlers
-        self._subject: Any = handlers.subject
+        self._runtime = handlers.runtime
+        self._design = handlers.design
         self._codec = handlers.codec
-        self._describe = describe
+        self._histories = histories
+        self._setup_text = handlers.setup.text()
         self._go_on = self._codec.freeze((GO_ON,))
-        #: The phrases for the bounds that some step has gone beyond.
-        self.bounds_met: set[str] = set()
+        #: The bounds that some step has gone beyond.
+        self.bounds_met: set[BoundMet] = set()
         #: The phrases for what some process has repeated as if it would never end.
         self.endless: set[str] = set()
-        self._repetition = Repetition(handlers, self._new_live, self._run_event)
+        self._repetition = FloatRepetition(handlers, self._new_live, self._run_event)
         #: Each set of points that some step has run with floats too.
         self._confirmed: set[int] = set()
+        self._audited: list[tuple[Call, Result]] = []
 
-    def step(self, call: Call, is_shown: bool = False) -> tuple[Result, int]:
+    def step(self, call: Call) -> Report:
+        result, points = self.take(call)
+        if len(self._audited) < AUDITED_MAX:
+            self._audited.append((call, result))
+        return Report(result, READS_ME, points)
+
+    def audit(self) -> None:
+        for call, result in reversed(self._audited):
+            if self.take(call)[0] != result:
+                raise nondeterministic(self._design, call)
+
+    def repetition(self) -> Repetition:
+        return _ShownSteps(self, self._design)
+
+    def uses(self, call: Call) -> list[AttributeUse]:
+        return []
+
+    def take(self, call: Call, is_shown: bool = False) -> tuple[Result, int]:
         """Returns the result of a call, and the points of the code that it has run.
 
         A step that `is_shown` uses nothing of the search, and is repeated with plain numbers.
@@ -199,17 +222,19 @@ class Replayer:
         history = self._history_of(call)
         # A search for symmetry gives one process the state of another.
         if history and history.event.me != call.me:
-            return (*unchanged, [], "the history of another process"), 0
+            return Result(*unchanged, [], "the history of another process"), 0
         ignored = self._if_ignored(call, history)
         if ignored is not None:
-            return (ignored, unchanged[1], [], None), 0
+            return Result(ignored, unchanged[1], []), 0
 
         step = Step(self._handlers, call.handler, call.me, call.choices, call.answers)
         points = 0
         mistakes: Mistakes = {}
         with one_at_a_time:
             # The engines run a step again after it has asked for the clock, so it asks at once.
-            is_numeric = self._handlers.roles[call.me].name in self._subject.numeric_roles
+            is_numeric = self._handlers.roles[call.me].name in dict(
+                self._runtime.choices.with_floats
+            )
             if (
                 is_numeric
                 and self._handlers.has_clocks
@@ -219,7 +244,7 @@ class Replayer:
 
             live = self._live(call, history, may_use_kept=not is_shown)
             try:
-                attempt, points = self._subject.coverage.trace(
+                attempt, points = self._design.coverage.trace(
                     self._run_first, live, step, call, mistakes=mistakes
                 )
                 self._refuse_hidden(live, mistakes)
@@ -235,10 +260,12 @@ class Replayer:
                     self._confirm(live, self._history_after(call, history, live, step.draws))
                 finally:
                     live.close()
-                return (*unchanged, step.draws, self._describe(_only_cause(error))), points
+                return Result(
+                    *unchanged, step.draws, self._runtime.describe(_only_cause(error))
+                ), points
             finally:
-                self._subject.inspection.check_shared(call.handler)
-                self._subject.module_state.check()
+                self._design.inspection.check_shared(call.handler)
+                self._runtime.module_state.check()
 
             if stop.callbacks is not None:
                 live.close()
@@ -258,7 +285,7 @@ class Replayer:
 
             points |= self._changes(live)
             state, effects = self._conclude(call, history, live, draw_count, stop)
-            return (state, effects, step.draws, None), points
+            return Result(state, effects, step.draws), points
 
     def _confirm(self, live: Live, history: History) -> None:
         """Raises `NeedsNumbers` unless a process would have the same history with floats."""
@@ -276,7 +303,7 @@ class Replayer:
     def _run_event(self, live: Live, step: Step, event: Event) -> None:
         # With floats it may take another path, and so change other state of a package.
         live.use_step(step)
-        with live.activated(), self._subject.module_state.following():
+        with live.activated(), self._runtime.module_state.following():
             self._run_with_answers(live, event.call, event.callbacks)
             live.publish()
 
@@ -289,8 +316,7 @@ class Replayer:
         name = attributes_of(self._codec, call.state).get(HISTORY)
         if name is None or call.handler == "start":
             return None
-        history: History = self._subject.histories.by_name[self._codec.thaw(name)]
-        return history
+        return self._histories.by_name[self._codec.thaw(name)]
 
     def _hidden_attribute(self, state: _core.Frozen, name: str, default: Any) -> Any:
         frozen = attributes_of(self._codec, state).get(name)
@@ -314,7 +340,7 @@ class Replayer:
             del attributes[ABANDONED]
         return self._codec.freeze(attributes)
 
-    def _unanswered(self, call: Call, new_calls: Sequence[Any]) -> tuple[Any, ...]:
+    def _unanswered(self, call: Call, new_calls: Sequence[OpenCall]) -> tuple[OpenCall, ...]:
         """Returns the calls whose replies may be in flight after a step, awaited or not."""
         if self._handlers.has_duplicates:
             return ()
@@ -328,6 +354,7 @@ class Replayer:
     def _new_live(self, call: Call, numbers: Numbers | None = None) -> Live:
         """Returns a process in the state of a call, which must be plain data."""
         attributes = self._codec.thaw(call.state)
+        assert call.handler == "start" or HISTORY not in attributes, "its tasks would be lost"
         attributes.pop(ABANDONED, None)
         return Live(self._handlers, call.me, attributes, call.handler != "start", numbers)
 
@@ -335,7 +362,7 @@ class Replayer:
         """Returns a process that is in the state of a call, and that nobody else has."""
         if history is None:
             return self._new_live(call)
-        kept: Live | None = self._subject.histories.take(history) if may_use_kept else None
+        kept = self._histories.take(history) if may_use_kept else None
         return kept or self.replay(history)
 
     def replay(self, history: History) -> Live:
@@ -366,15 +393,15 @@ class Replayer:
             f"{role.cls.__name__} does not repeat itself: after the same events, it has sent, "
             "stored or waited for something else. A check runs this code again from its start, so "
             "it may not keep state in Python's own modules or in C, use id(), iterate over a set "
-            f"of objects, or read a file that changes.{self._subject.module_state.suspects()} "
+            f"of objects, or read a file that changes.{self._runtime.module_state.suspects()} "
             "There is no verdict.",
-            waiting_place(live.last_task) or self._subject.head(history.event.handler),
+            waiting_place(live.last_task) or self._design.head(history.event.handler),
         )
 
     def _run_first(self, live: Live, step: Step, call: Call) -> _Attempt:
         """Takes a step for the first time, and runs its cascade as far as one step may."""
         live.use_step(step)
-        with live.activated(), self._subject.module_state.following():
+        with live.activated(), self._runtime.module_state.following():
             return self._run_with_answers(live, call, None)
 
     def _run(
@@ -395,14 +422,14 @@ class Replayer:
         if not self._goes_on(call):
             live.poll(call)
         first = len(live.marks)
-        watched = self._subject.watched_attributes()
-        watch = _Watch(self._subject, live, watched) if callbacks is None else None
+        watched = self._runtime.watched_attributes
+        watch = _Watch(self._design, live, watched) if callbacks is None else None
 
         # A condition does not divide steps, because a saved run must repeat without it.
-        tested = self._subject.tested_fields
+        tested = self._runtime.conditions
         wider = None
         if watch and watched is not None and not tested.names <= watched:
-            wider = _Watch(self._subject, live, watched | tested.names)
+            wider = _Watch(self._design, live, watched | tested.names)
 
         while not live.is_idle() and len(live.marks) != callbacks:
             live.run_callback()
@@ -427,7 +454,7 @@ class Replayer:
                 # It may be a `Time` that is at fault. If not, the refusal comes again with floats.
                 if live.world.has_open_times and isinstance(mistake, TypeError):
                     live.need_numbers()
-                raise diagnosis.hidden_mistake(mistake, place, is_replayed=True)
+                raise hidden_mistake(mistake, place, has_event_loop=True)
 
     def _choose_stop(self, call: Call, history: History | None, attempt: _Attempt) -> _Stop:
         """Chooses where a step stops: where it must, or before a turn that an event could join."""
@@ -460,7 +487,7 @@ class Replayer:
             ]
         return step.pick("any_of", [usual, *stops])
 
-    def _again(self, call: Call, history: History | None, draws: list[Any], stop: int) -> Live:
+    def _again(self, call: Call, history: History | None, draws: list[Draw], stop: int) -> Live:
         """Takes a step once more with the same choices, and stops it after so many callbacks."""
         live = self._live(call, history, may_use_kept=False)
         results = [result for _, _, result in draws]
@@ -497,7 +524,7 @@ class Replayer:
             raise
         except BaseException as error:
             message = f"A condition of q.until has raised {type(error).__name__}: {error}"
-            raise ProtocolError(message, self._subject.head(call.handler)) from error
+            raise ProtocolError(message, self._design.head(call.handler)) from error
 
         if live.counts.endless:
             self.endless.add(live.counts.endless)
@@ -518,17 +545,17 @@ class Replayer:
         history.has_tasks = bool(live.tasks())
 
         earlier, event, draws = history.earlier, history.event, history.draws
-        beginning = earlier.name if earlier else (self._handlers.identity, event.me, event.state)
+        beginning = earlier.name if earlier else (self._setup_text, event.me, event.state)
         key = (beginning, event.handler, event.arguments, draws, history.callbacks, stop.is_chosen)
-        known = self._subject.histories.add(history, self._codec.freeze(key))
+        known = self._histories.add(history, self._codec.freeze(key))
         if known.outcome != history.outcome:
             raise self._divergence(history, live)
-        self._subject.histories.keep(known, live)
+        self._histories.keep(known, live)
         attributes[HISTORY] = known.name
         return self._codec.freeze(attributes), effects
 
     def _history_after(
-        self, call: Call, earlier: History | None, live: Live, draws: list[Any]
+        self, call: Call, earlier: History | None, live: Live, draws: list[Draw]
     ) -> History:
         """Returns the history, without a name, of a process that has just made these draws."""
         results = tuple(result for _, _, result in draws)
@@ -544,7 +571,7 @@ class Replayer:
         attributes = Record((name, visible(live, name)) for name in live.attributes)
         for name in self._handlers.roles[call.me].first_values:
             # A write to the disk can set an attribute, but cannot remove one.
-            place = self._subject.inspection.attributes.get(name, [None])[0]
+            place = self._design.inspection.attributes.get(name, [None])[0]
             if name not in attributes:
                 raise ProtocolError(f"self.{name} is durable, so it cannot be deleted.", place)
             step.freeze(f"durable attribute {name}", live.attributes[name], place)
@@ -562,7 +589,7 @@ class Replayer:
 
     def _is_plain(self, live: Live) -> bool:
         """Returns true if a copy of the attributes does all that the process itself would."""
-        inspection = self._subject.inspection
+        inspection = self._design.inspection
         if inspection.uses_identity or not live.has_only_attributes():
             return False
         try:
@@ -583,19 +610,18 @@ class Replayer:
         points = 0
         for name in live.attributes:
             if type(visible(live, name)) is Hidden:
-                points |= self._subject.coverage.change_of(name)
+                points |= self._design.coverage.change_of(name)
         return points
 
     def lines(self, call: Call) -> list[Place] | None:
-        """Returns the lines with which a step has its effects, or `None` if it is ignored."""
         history = self._history_of(call)
         if self._if_ignored(call, history) is not None:
             return None
 
         # The step may stop early, and only its result says where.
-        (state, _, draws, exception), _ = self.step(call)
+        (state, _, draws, exception), _ = self.take(call)
         name = None if exception else self._hidden_attribute(state, HISTORY, None)
-        stop = self._subject.histories.by_name[name].callbacks if name else -1
+        stop = self._histories.by_name[name].callbacks if name else -1
 
         with one_at_a_time:
             live = self._live(call, history, may_use_kept=False)
@@ -604,19 +630,19 @@ class Replayer:
             # The insides of a library that is served would tell the reader nothing.
             shows_libraries = self._handlers.roles[call.me].factory is None
             tracer = _LineTracer(live, step, shows_libraries)
-            error = diagnosis.run_traced(tracer.trace, lambda: self._run(live, step, call, stop))
+            error = run_traced(tracer.trace, lambda: self._run(live, step, call, stop))
             tracer.finish_line()
             live.on_line = None
             live.close()
 
-        frames = self._subject.inspection.user_frames(_only_cause(error)) if error else []
+        frames = self._design.inspection.user_frames(_only_cause(error)) if error else []
         if frames:
             tracer.note((frames[-1].filename, frames[-1].lineno or 0))
         return list(tracer.effective) or [place for place in [tracer.running] if place]
 
     def waiting_lines(self, name: str) -> list[tuple[Place, dict[str, Any]]]:
         """Returns where each task waits after a history, with its variables that are plain data."""
-        history = self._subject.histories.by_name[name]
+        history = self._histories.by_name[name]
         if not history.has_tasks:
             return []
 
@@ -631,6 +657,22 @@ class Replayer:
                 lines.append(((frame.f_code.co_filename, frame.f_lineno), variables))
             live.close()
         return lines
+
+
+class _ShownSteps(Repetition):
+    """The objects of a replay are real already. What is left is to use floats for its times."""
+
+    def __init__(self, executor: ReplayExecutor, design: Design) -> None:
+        self._executor = executor
+        self._design = design
+
+    def repeat(self, call: Call, expected: Result) -> None:
+        result, _ = self._executor.take(call, is_shown=True)
+        if result != expected:
+            raise nondeterministic(self._design, call)
+
+    def close(self) -> None:
+        """Does nothing, because the `Histories` own all processes."""
 
 
 def _only_cause(error: BaseException) -> BaseException:
@@ -653,10 +695,10 @@ def visible(live: Live, name: str) -> Any:
 class _Watch:
     """Finds the callback before which a step must stop, so that predicates see every state."""
 
-    def __init__(self, subject: Any, live: Live, watched: set[str] | None) -> None:
+    def __init__(self, design: Design, live: Live, watched: set[str] | None) -> None:
         self._live = live
         self._watched = watched
-        self._durable = subject.durable_names
+        self._durable = design.durable_names
         self._seen = self._snapshot()
         self._has_changed = False
         self._has_sent = False

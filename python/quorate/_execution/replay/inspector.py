@@ -10,6 +10,7 @@ import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, NoReturn, TypeVar
 
+from quorate._design.predicates import Predicate
 from quorate._errors import ProtocolError
 from quorate._execution.isolation.module_state import ModuleState, one_at_a_time
 from quorate._execution.replay.executor import Histories
@@ -23,7 +24,7 @@ from quorate._execution.replay.expiries import (
 from quorate._execution.replay.live_process import Live
 from quorate._execution.replay.redis_view import RedisView, is_called_by_fakeredis
 from quorate._execution.stacks import running_place
-from quorate._source.places import Place, is_of_python, shown
+from quorate._source.places import is_of_python, shown
 from quorate._virtual import worlds
 
 T = TypeVar("T")
@@ -75,12 +76,12 @@ class Inspector(worlds.World):
             sys.setprofile(None)
             self._enter(None)
             try:
-                live = self._lives[history_name] = history.replayer.replay(history)
+                live = self._lives[history_name] = history.executor.replay(history)
                 if live.world.has_open_times:
                     self.with_open_times = live
                 if live.world.has_open_times and self._has_floats:
                     with contextlib.closing(live):
-                        live = history.replayer.replay_with_numbers(history, live)
+                        live = history.executor.replay_with_numbers(history, live)
                     self._lives[history_name] = live
                 if fault := live.world.transactions.hide_uncommitted():
                     self.refuse(fault)
@@ -190,10 +191,9 @@ class Inspector(worlds.World):
 
 
 def inspected(
-    subject: Any,
-    predicate: str,
-    kind: str,
-    place: Place | None,
+    histories: Histories,
+    module_state: ModuleState,
+    stated: Predicate,
     evaluate: Callable[[Inspector], T],
     truth_of: Callable[[T], tuple[bool, bool]],
 ) -> T:
@@ -204,6 +204,7 @@ def inspected(
     If it fails on an object with a `Time`, it must fail with floats too. Otherwise the check starts
     again with floats. It is refused if its result depends on whether something has expired.
     """
+    predicate, kind, place = stated.method, stated.kind, stated.place
 
     def holds(result: T) -> bool:
         return truth_of(result)[1]
@@ -212,7 +213,7 @@ def inspected(
         # A trigger that only an expiry makes true would start an obligation.
         return truth_of(result) if kind == "leads_to" else holds(result)
 
-    inspector = Inspector(subject.histories, subject.module_state, predicate, has_floats=False)
+    inspector = Inspector(histories, module_state, predicate, has_floats=False)
     try:
         with inspector.activated():
             result = evaluate(inspector)
@@ -222,7 +223,7 @@ def inspected(
         raise
 
     if inspector.with_open_times and not holds(result):
-        second = Inspector(subject.histories, subject.module_state, predicate, has_floats=True)
+        second = Inspector(histories, module_state, predicate, has_floats=True)
         with second.activated():
             holds_with_floats = holds(evaluate(second))
         if holds_with_floats:
@@ -238,7 +239,7 @@ def inspected(
         if evaluation_count > EVALUATIONS_MAX:
             raise ProtocolError(TOO_MANY_EXPIRIES.format(predicate=predicate), place)
 
-        inspector = Inspector(subject.histories, subject.module_state, predicate, False, answers)
+        inspector = Inspector(histories, module_state, predicate, False, answers)
         with inspector.activated():
             is_same = meaning_of(evaluate(inspector)) == meaning_of(result)
         if not is_same:

@@ -34,13 +34,14 @@ from typing import Any, NamedTuple, NoReturn
 
 from quorate._analysis.failed_calls import is_failed_call
 from quorate._api.classes import Protocol, Service
-from quorate._api.remote_calls import INCARNATION, REQUESTS, Origin, Reply, Request, Wait
+from quorate._api.remote_calls import INCARNATION, REQUESTS, OpenCall, Origin, Reply, Request, Wait
 from quorate._api.roles import SERVED
 from quorate._api.step import READS_ME, Step
-from quorate._api.waits import Awaitable, running
+from quorate._api.waits import Awaitable, ServiceCall, running
 from quorate._errors import BUGS, Cancelled, ProtocolError
-from quorate._execution.handlers import Call, Handlers
-from quorate._execution.isolation.module_state import Changes, ModuleState
+from quorate._execution.executor import Call
+from quorate._execution.handlers import Handlers
+from quorate._execution.isolation.module_state import Changes
 from quorate._execution.replay import set_loops
 from quorate._execution.replay.bounds import Bounds
 from quorate._execution.replay.clock_and_chance import Numbers, Surroundings
@@ -228,7 +229,7 @@ class Live:
         self.attributes = attributes
         self.process = handlers.process(attributes, step)
 
-        self._module_state: ModuleState = handlers.subject.module_state  # type: ignore[attr-defined]
+        self._module_state = handlers.runtime.module_state
         #: What it has changed in the modules and classes of packages.
         self.changes: Changes = {}
 
@@ -267,7 +268,7 @@ class Live:
         if self.on_line:
             self.on_line(place)
 
-    # What the functions of `_api/waits.py` ask of the tasks of a step.
+    # The methods of a `Scheduler`.
 
     has_event_loop = True
 
@@ -283,13 +284,21 @@ class Live:
         tasks = self._handler_tasks.items()
         return {handler.name: Wait("task", None) for task, handler in tasks if task is not current}
 
-    def method_of(self, process: int, name: str) -> Any:
+    def method_of(self, process: int, name: str) -> Callable[..., Any] | None:
         """Returns the method that a call names, or raises `AttributeError`."""
-        return method_of(self.step, process, name)
+        return method_of(self._handlers, self.step, process, name)
 
     def note_made(self, awaitable: Awaitable) -> None:
         """Notes that something is yet to be awaited."""
         self._waits.note_made(awaitable)
+
+    def note_used(self, awaitable: Awaitable) -> bool:
+        """Notes that something is awaited. Returns false if it has been before."""
+        return self._waits.note_used(awaitable)
+
+    def refuse(self, message: str, place: Place | None, kind: type[ProtocolError]) -> NoReturn:
+        """Refuses the class, even if the handler catches the exception."""
+        self.step.refuse(message, place, kind)
 
     def need_numbers(self) -> NoReturn:
         """Says that a time must be a `float`, as in a message."""
@@ -299,7 +308,7 @@ class Live:
         """Lets the check start again unless the engines give it a clock with numbers."""
         self.world.require_engine_clock()
 
-    def send_without_reply(self, call: tuple[Any, str, tuple[Any, ...]]) -> None:
+    def send_without_reply(self, call: ServiceCall) -> None:
         """Sends a call that has no number, so that the service sends no reply."""
         receiver, method, arguments = call
         Protocol.send(self.process, receiver, Request(None, method, arguments))
@@ -346,6 +355,7 @@ class Live:
 
     def use_step(self, step: Step) -> None:
         """Lets `step` record all that the code does from now on."""
+        assert step.me == self._me, "a process takes only its own steps"
         self.world.use_step(step)
         step.tasks = self
         step.reads |= READS_ME
@@ -430,7 +440,7 @@ class Live:
     def _add_polled(self, callback: Callable[..., Any], *arguments: Any) -> None:
         """Polls a callback, in a context that has only what the user has set before the check."""
         context = contextvars.Context()
-        for variable, value in self._handlers.subject.inspection.context_values.items():
+        for variable, value in self._handlers.design.inspection.context_values.items():
             context.run(variable.set, value)
         context.run(running.set, self)
         self._loop.polled.append(asyncio.Handle(callback, arguments, self._loop, context))
@@ -502,11 +512,11 @@ class Live:
         try:
             result = self._role.serve(self.process, request.method, request.arguments)
         except BaseException as error:
-            finish(self.process, self.origin, None, error)
+            finish(self._handlers, self.process, self.origin, None, error)
             return
         if not self._start_task(request.method, result):
             self._refuse_service(self.world.transactions.fault_after(request))
-            finish(self.process, self.origin, result, None)
+            finish(self._handlers, self.process, self.origin, result, None)
 
     def _refuse_service(self, fault: str | None) -> None:
         """Refuses the design if there is a fault, and names the line that makes this service."""
@@ -528,7 +538,7 @@ class Live:
         self._handler_tasks[task] = _Handler(
             free_name(name, self._handler_names()),
             self.origin,
-            cancellations_left=Bounds(*self._handlers.replay_bounds).cancellations
+            cancellations_left=Bounds(*self._handlers.setup.replay_bounds).cancellations
             if is_request
             else 0,
         )
@@ -690,9 +700,9 @@ class Live:
         try:
             result = task.result()
         except BaseException as error:
-            finish(self.process, handler.origin, None, error)
+            finish(self._handlers, self.process, handler.origin, None, error)
         else:
-            finish(self.process, handler.origin, result, None)
+            finish(self._handlers, self.process, handler.origin, result, None)
 
     def _raise_unretrieved(self) -> None:
         """Raises the exception of a task if it is a bug, or if nothing is under way to await it."""
@@ -741,7 +751,7 @@ class Live:
         self.world.spin()
         self.counts.count_spin(waiting_place(self.last_task))
 
-    def awaited_calls(self) -> frozenset[Any]:
+    def awaited_calls(self) -> frozenset[OpenCall]:
         """Returns the receiver and the number of each call whose reply it awaits."""
         return frozenset(self._waits.calls)
 
@@ -776,7 +786,7 @@ class Live:
         self._loop.polled.clear()
 
         # A `finally` block may use a connection that no step has used yet.
-        outside = self._handlers.subject.outside  # type: ignore[attr-defined]
+        outside = self._handlers.runtime.outside
         watched = outside.watched() if loop.tasks else contextlib.nullcontext()
         with self.activated(is_repeated=not loop.tasks), watched:
             # Each `await` in a `finally` block needs one more cancellation.

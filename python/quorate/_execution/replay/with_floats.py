@@ -15,7 +15,8 @@ from typing import Any, NamedTuple
 from quorate import _core
 from quorate._api.step import Step
 from quorate._errors import Cancelled, Unfreezable
-from quorate._execution.handlers import Call, Handlers
+from quorate._execution.executor import Call
+from quorate._execution.handlers import Handlers
 from quorate._execution.replay.clock_and_chance import Numbers
 from quorate._execution.replay.live_process import Live
 
@@ -50,7 +51,7 @@ class _StepWithNumbers(Step):
         return super().draw(method, operand, guess)
 
 
-class Repetition:
+class FloatRepetition:
     """Repeats events for a `Replayer`, which gives it the means to make a process and to run it."""
 
     def __init__(
@@ -92,7 +93,7 @@ class Repetition:
             except Cancelled:
                 raise
             except BaseException as error:
-                frames = self._handlers.subject.inspection.user_frames(error)
+                frames = self._handlers.design.inspection.user_frames(error)
                 lines = [(frame.filename, frame.lineno) for frame in frames]
                 seen.append(_Seen((type(error).__name__, lines), {}))
                 break

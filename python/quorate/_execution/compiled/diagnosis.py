@@ -10,22 +10,21 @@ A state must be *freezable*: plain data in which no mutable object occurs twice 
 from __future__ import annotations
 
 import contextlib
-import os
-import sys
 from collections.abc import Callable
 from types import FrameType
 from typing import Any
 
 from quorate import _core
 from quorate._api.step import Step
-from quorate._errors import Cancelled, NeedsReplay, ProtocolError, Unfreezable
+from quorate._errors import NeedsReplay, ProtocolError, Unfreezable
+from quorate._execution.compiled.dispatch import invoke
+from quorate._execution.compiled.tasks import Tasks
+from quorate._execution.executor import AttributeUse, Call
 from quorate._execution.footprints import with_uses
-from quorate._execution.handlers import Call, Handlers
+from quorate._execution.handlers import Handlers
+from quorate._execution.listings import run_traced
 from quorate._freezing.objects import Record
-from quorate._source.places import Place, text_of_line, without_comment
-
-#: The most lines of code that are shown for one step.
-LINES_MAX = 4
+from quorate._source.places import Place
 
 
 def _executed_lines(
@@ -43,7 +42,7 @@ def _executed_lines(
 
     def trace(frame: FrameType, event: str, _: Any) -> Any:
         nonlocal is_reached
-        if is_reached or not handlers.subject.inspection.is_own(frame.f_code.co_filename):
+        if is_reached or not handlers.design.inspection.is_own(frame.f_code.co_filename):
             return None
         # Python reports a line before it runs, so this tests the outcome of the one before.
         is_reached = bool(lines) and until(process.__dict__)
@@ -51,23 +50,8 @@ def _executed_lines(
             lines.append((frame.f_code.co_filename, frame.f_lineno))
         return trace
 
-    run_traced(trace, lambda: handlers.invoke(call, process, arguments))
-    return lines or [handlers.subject.head(call.handler)]
-
-
-def run_traced(trace: Callable[..., Any], work: Callable[[], Any]) -> BaseException | None:
-    """Does `work` under `sys.settrace`. Returns its exception, which is already known, if any."""
-    usual_trace = sys.gettrace()
-    sys.settrace(trace)
-    try:
-        work()
-    except Cancelled:
-        raise
-    except BaseException as error:
-        return error
-    finally:
-        sys.settrace(usual_trace)
-    return None
+    run_traced(trace, lambda: invoke(handlers, call, process, arguments))
+    return lines or [handlers.design.head(call.handler)]
 
 
 class _EffectTracer:
@@ -77,9 +61,9 @@ class _EffectTracer:
         self._handlers = handlers
         self._process = process
         self._step = step
-        self._is_own = handlers.subject.inspection.is_own
+        self._is_own = handlers.design.inspection.is_own
         #: The compiled forms of the `async def` handlers.
-        self._programs = {program.code for program in handlers.subject.programs.by_name.values()}
+        self._programs = {program.code for program in handlers.design.programs.by_name.values()}
         self._last_snapshot = self._snapshot()
         #: The latest line of the user's code that has begun.
         self.running: Place | None = None
@@ -126,85 +110,47 @@ class _EffectTracer:
         return self.trace
 
 
-def effective_lines(handlers: Handlers, call: Call) -> str:
-    """Returns the last lines of a step that change or cause something, or else its last line.
-
-    Each is its number and its text. The number has its file, unless that is the file of the class.
-    """
+def effective_lines(handlers: Handlers, call: Call) -> list[Place] | None:
+    """Returns the lines of a step that change or cause something, or else its last line."""
     step = Step(handlers, call.handler, call.me, call.choices, call.answers)
     process = handlers.process(handlers.codec.thaw(call.state), step)
     arguments = handlers.codec.thaw(call.arguments)
     tracer = _EffectTracer(handlers, process, step)
 
-    error = run_traced(tracer.trace, lambda: handlers.invoke(call, process, arguments))
-    frames = [] if error is None else handlers.subject.inspection.user_frames(error)
+    error = run_traced(tracer.trace, lambda: invoke(handlers, call, process, arguments))
+    frames = [] if error is None else handlers.design.inspection.user_frames(error)
     if frames:
         tracer.effective[frames[-1].filename, frames[-1].lineno or 0] = None
     tracer.finish_line()
 
-    if step.tasks and step.tasks.has_ignored_reply:
-        return listing(handlers, None)
+    if isinstance(step.tasks, Tasks) and step.tasks.has_ignored_reply:
+        return None
 
     places = list(tracer.effective)
     if not places and tracer.running:
         places = [tracer.running]
-    return listing(handlers, places)
+    return places
 
 
-def listing(handlers: Handlers, places: list[Place] | None) -> str:
-    """Returns the last of some lines with their numbers. `None` stands for an ignored reply."""
-    if places is None:
-        return "ignores a reply for which it no longer waits"
-    class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
-    return "\n".join(_numbered_line(place, class_file) for place in places[-LINES_MAX:])
-
-
-def waiting_line(handlers: Handlers, name: str, place: int) -> str:
-    """Returns the numbered line of an `await`, by the name of its program and its place there."""
-    program = handlers.subject.programs.by_name.get(name)
-    if program is None or place not in program.places:
-        return name
-
-    line = program.function.__code__.co_filename, program.places[place].line
-    class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
-    return _numbered_line(line, class_file)
-
-
-def uses_of_attributes(handlers: Handlers, call: Call) -> str:
-    """Returns a line for each use of an attribute in a step: its name, a kind, and the code.
-
-    They are separated by tabs, as `Figure::USES` of the kernel has it.
-    """
-    subject = handlers.subject
-    uses: dict[tuple[str, str, Place], None] = {}
+def uses_of_attributes(handlers: Handlers, call: Call) -> list[AttributeUse]:
+    """Returns each use of a traced attribute in a step."""
+    design = handlers.design
+    uses: dict[AttributeUse, None] = {}
 
     def note(name: str, place: Place, is_assignment: bool) -> None:
         kind = "write" if is_assignment else "read"
-        if subject.keyed.uses_whole(name, place):
+        if design.tables.uses_whole(name, place):
             kind = "whole"
-        if name in subject.variables and subject.inspection.is_own(place[0]):
-            uses[name, kind, place] = None
+        if name in design.variables and design.inspection.is_own(place[0]):
+            uses[AttributeUse(name, kind, place)] = None
 
     step = Step(handlers, call.handler, call.me, call.choices, call.answers)
     cls = with_uses(handlers.classes[call.me], note)
     process = handlers.process(handlers.codec.thaw(call.state), step, cls)
     # The step has run before, and its exception has been reported.
     with contextlib.suppress(Exception):
-        handlers.invoke(call, process, handlers.codec.thaw(call.arguments))
-
-    class_file = getattr(sys.modules.get(handlers.subject.cls.__module__), "__file__", None)
-    lines = [(name, kind, _numbered_line(place, class_file)) for name, kind, place in uses]
-    return "\n".join("\t".join(fields) for fields in lines)
-
-
-def _numbered_line(place: Place, class_file: str | None) -> str:
-    """Returns a line of code as "12: self.x = 1", or from another file as "a.py:12: ..."."""
-    file, line = place
-    number = str(line)
-    if class_file and file != class_file and os.path.isfile(file):
-        number = f"{os.path.basename(file)}:{line}"
-    code = without_comment(text_of_line(place))
-    return f"{number}: {code}".rstrip()
+        invoke(handlers, call, process, handlers.codec.thaw(call.arguments))
+    return list(uses)
 
 
 def _error_of(handlers: Handlers, thing: Any) -> Exception | None:
@@ -218,7 +164,7 @@ def _error_of(handlers: Handlers, thing: Any) -> Exception | None:
 
 def _last_mention(handlers: Handlers, lines: list[Place], names: list[str]) -> Place:
     """Returns the last of `lines` that mentions one of these attributes, or else the very last."""
-    attributes = handlers.subject.inspection.attributes
+    attributes = handlers.design.inspection.attributes
     mentions = {place for name in names for place in attributes.get(name, ())}
     return next((line for line in reversed(lines) if line in mentions), lines[-1])
 
@@ -256,7 +202,7 @@ def _aliased(handlers: Handlers, attributes: dict[str, Any], thing: Any) -> str:
     kind = type(thing).__name__
     if not holders:
         return f"The state holds one {kind} twice. Make two, or copy."
-    shared = handlers.subject.inspection.shared.get(id(thing))
+    shared = handlers.design.inspection.shared.get(id(thing))
     if shared:
         _, use = shared
         return f"The {kind} in self.{holders[0]} is {use.name}, which all processes share. Copy it."
@@ -285,26 +231,3 @@ def changed_others(handlers: Handlers, call: Call) -> ProtocolError:
     place = _last_mention(handlers, _executed_lines(handlers, call), ["others"])
     message = "self.others cannot be changed. Change a copy: self.peers = list(self.others)."
     return ProtocolError(message, place)
-
-
-def hidden_mistake(error: BaseException, place: Place, is_replayed: bool = False) -> ProtocolError:
-    """Returns the error for a bug, such as a `NameError`, that a broad `except` has caught."""
-    kind = type(error).__name__
-    text = str(error).partition("\n")[0] or "this line fails"
-    if not text.endswith(("?", ".")):
-        text += "."
-
-    why = f"An except clause hides this {kind}, so the design would do less than it says."
-    advice = f"Catch only what you expect, and write except {kind} if this is expected."
-    if is_replayed:
-        advice += " asyncio.gather and asyncio.shield can also drop the exception of a task."
-    return ProtocolError(f"{text[0].upper()}{text[1:]} {why} {advice}", place)
-
-
-def nondeterministic(handlers: Handlers, call: Call) -> ProtocolError:
-    """Returns the error for a handler that has given two results for one call."""
-    return ProtocolError(
-        f"{call.handler} gives different results for the same state and arguments. It may use only "
-        "those, and self.choose for chance.",
-        handlers.subject.head(call.handler),
-    )
