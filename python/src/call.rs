@@ -89,8 +89,8 @@ impl Call {
     }
 }
 
-/// What a handler has read besides its state and its arguments, as a bit set. `_api/step.py`
-/// sets the same bits.
+/// What a handler has read besides its state and its arguments, as a bit set. `_api/step.py` sets
+/// the same bits.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Reads(pub(crate) u64);
 

@@ -148,8 +148,8 @@ pub(crate) struct Role {
     pub(crate) takes_only_replies: bool,
 }
 
-/// The durable attributes that `_api/remote_calls.py` adds to a process: the number of its
-/// boots, and its requests.
+/// The durable attributes that `_api/remote_calls.py` adds to a process: the number of its boots,
+/// and its requests.
 const DURABLE: [&str; 2] = ["(incarnation)", "(requests)"];
 
 impl Role {

@@ -14,8 +14,8 @@ use crate::tree::Tree;
 const BREAKS: &str = "connection breaks during ";
 
 /// Returns the number and the method of a call, if the message is a `Request` of
-/// `_api/remote_calls.py` that can fail. One without a number wants no reply, so its caller
-/// cannot see it fail.
+/// `_api/remote_calls.py` that can fail. One without a number wants no reply, so its caller cannot
+/// see it fail.
 fn call_of<'t, Q: PythonProblem>(
     message: &'t Tree,
     cx: &Context<'_, Attributes<Q>>,

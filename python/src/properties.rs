@@ -2,7 +2,7 @@
 //!
 //! A predicate gets a *view* of the global state: a tree with only the attributes, messages and
 //! outputs that it reads. Many states have the same view, so results are cached by it. That is
-//! sound because `_execution/predicates.py` notices if a predicate asks for anything else, and then
+//! sound because `_execution/evaluator.py` notices if a predicate asks for anything else, and then
 //! starts the check again.
 //!
 //! The *disk* of a process is its durable attributes, which exist also while it is down. The
@@ -32,7 +32,7 @@ const RESULTS_MAX: usize = 200_000;
 /// The size of the largest state whose result is remembered, in nodes.
 const SIZE_MAX: u64 = 500;
 
-/// The attribute that marks the disk of a process that is down, as in `_execution/predicates.py`.
+/// The attribute that marks the disk of a process that is down, as in `_execution/evaluator.py`.
 const DOWN: &str = "(down)";
 
 /// All that the result of a predicate depends on.

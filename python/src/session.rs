@@ -66,8 +66,8 @@ pub(crate) struct Session {
     pub(crate) has_combined_states: AtomicBool,
     /// The values that the steps have produced, by the number of processes in the group.
     pub(crate) varieties: Mutex<BTreeMap<u16, Variety>>,
-    /// While a run is repeated, the `ShownRun` of `_execution/driver.py` that gets each
-    /// of its steps.
+    /// While a run is repeated, the `ShownRun` of `_execution/driver.py` that gets each of its
+    /// steps.
     pub(crate) plain_run: Mutex<Option<Arc<Py<PyAny>>>>,
     /// For each attribute, the different values of its greatest number.
     counts: Mutex<BTreeMap<Arc<str>, FxHashSet<u64>>>,

@@ -114,8 +114,8 @@ pub(crate) fn raise(text: &str) -> ! {
 /// reads, the bytes of the points, and the footprint.
 type Returned = (Py<Frozen>, Py<Frozen>, Vec<Draw>, Option<String>, u64, Vec<u8>, Traced);
 
-/// A `Footprint` of `_execution/executor.py`: the variables read and set, the keys of tables if any
-/// were used, and whether a whole table was read.
+/// A `Footprint` of `_execution/interface.py`: the variables read and set, the keys of tables if
+/// any were used, and whether a whole table was read.
 type Traced = (u64, u64, Option<Py<Frozen>>, bool);
 
 /// The steps that have been made.
@@ -316,7 +316,7 @@ impl StepTable {
         self.session.call(ask).unwrap_or_default()
     }
 
-    /// Returns the fields of a `Call` of `_execution/executor.py`.
+    /// Returns the fields of a `Call` of `_execution/interface.py`.
     fn for_python<'py>(py: Python<'py>, call: &Call) -> PyResult<Bound<'py, PyTuple>> {
         let (name, round) = match call.handler {
             Handler::Start => (intern!(py, "start"), 0),

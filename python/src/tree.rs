@@ -586,8 +586,8 @@ impl Tree {
         (class.key == "(keyword)").then(|| (name.text(), value))
     }
 
-    /// Writes a `Request` of `_api/remote_calls.py` as `get(x)`, and its `Reply` as `get
-    /// returns 1`.
+    /// Writes a `Request` of `_api/remote_calls.py` as `get(x)`, and its `Reply` as `get returns
+    /// 1`.
     fn call_term(&self) -> Option<Term> {
         let [Self::Class(class), content] = self.children() else { return None };
         let shown = |tree: &Self| Term::shown(&tree.with_plain_dicts(Self::unsorted));

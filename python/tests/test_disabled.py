@@ -19,7 +19,7 @@ from conftest import ROOT, python_blocks, seeds, sized
 import quorate as q
 from quorate._check.loading import load
 from quorate._design.assumptions import ASSUMPTIONS
-from quorate._execution.predicates import Evaluator
+from quorate._execution.evaluator import Evaluator
 
 DESIGNS = ROOT / "python" / "tests" / "cases" / "designs"
 PREDICATE = re.compile(r"invariant|leads_to|eventually_always|reachable|is_final")

@@ -12,7 +12,7 @@ from quorate._check.loading import load
 from quorate._check.subject import Subject
 from quorate._check.supervision import ask
 from quorate._execution.compiled.executor import CompiledExecutor
-from quorate._execution.executor import Call, Executor
+from quorate._execution.interface import Call, Executor
 from quorate._execution.replay.executor import ReplayExecutor
 from quorate._freezing.objects import Record
 from quorate._retry import Choices, Reason

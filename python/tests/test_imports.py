@@ -77,7 +77,7 @@ def test_only_the_reader_reads_source_and_bytecode():
         parses = re.search(r"\bast\.parse\b|\binspect\.(getsource|findsource)", text)
         if parses or libraries & {"dis", "linecache", "tokenize"}:
             readers.add(module)
-    assert readers == {"_source.bytecode", "_source.files", "_source.places"}
+    assert readers == {"_source.bytecode", "_source.files_and_cells", "_source.places"}
 
 
 def test_only_the_executors_and_one_reader_of_designs_ask_which_roles_are_replayed():

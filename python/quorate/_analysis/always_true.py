@@ -26,7 +26,7 @@ from quorate._api.ballots import Ballot
 from quorate._api.values import Signed
 from quorate._coroutines.control_flow import own_nodes
 from quorate._errors import ProtocolError
-from quorate._source.files import Definition
+from quorate._source.files_and_cells import Definition
 
 #: The fields of objects that are not the user's. A method of the user may have the same name.
 _FOREIGN_FIELDS = {"name", "value", "args", *dir(range), *dir(Ballot), *dir(Signed)}

@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 
 from quorate._analysis.inspection import Inspection
 from quorate._api.classes import Protocol, Rounds
-from quorate._source.files import Definition, is_generated, with_nested
+from quorate._source.files_and_cells import Definition, is_generated, with_nested
 
 #: With these, code can assign to an attribute without naming it.
 _REFLECTION = frozenset(["setattr", "vars", "__dict__", "__setattr__"])

@@ -19,7 +19,7 @@ from typing import Any
 
 from quorate._analysis.graphs import Summaries
 from quorate._analysis.inspection import Inspection, closure, defaults_of, local_imports
-from quorate._source.files import with_nested
+from quorate._source.files_and_cells import with_nested
 
 #: The attributes by which decorators and descriptors lead to the functions that they call.
 _WRAPPED = ("__wrapped__", "__func__", "fget", "fset", "func", "dispatcher", "registry")
@@ -121,7 +121,7 @@ class Calls:
             function = self._function_at(node)
             return bits_of(function) if function else 0
 
-        def united(root: Any) -> int:
+        def united(root: object) -> int:
             return sum(map(summaries.of, self._nodes([root])))
 
         summaries = Summaries(self._successors, bits_at)
@@ -184,7 +184,7 @@ class Calls:
         return things
 
 
-def _parts_of(thing: Any) -> list[Any]:
+def _parts_of(thing: object) -> list[Any]:
     """Returns what a function wraps or keeps, the functions of a property, or a table's items."""
     parts: list[Any] = []
     if isinstance(thing, types.FunctionType):

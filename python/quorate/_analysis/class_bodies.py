@@ -15,8 +15,8 @@ from collections.abc import Callable, Iterable
 from typing import Any
 
 from quorate._analysis.source_gaps import Sources
-from quorate._source.class_statements import line_of_class
-from quorate._source.files import Definition, is_generated
+from quorate._source.attribute_lines import line_of_class
+from quorate._source.files_and_cells import Definition, is_generated
 
 #: With these, code can reach a method whose name it does not spell out.
 _REFLECTION = {

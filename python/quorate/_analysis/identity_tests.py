@@ -14,7 +14,7 @@ import collections
 from collections.abc import Collection
 
 from quorate._analysis.class_bodies import last_name
-from quorate._source.files import Definition
+from quorate._source.files_and_cells import Definition
 
 #: The functions that give the items of their first argument, and those that give tuples of items.
 _REORDERING = ("list", "tuple", "sorted", "reversed")

@@ -28,7 +28,7 @@ from typing import Any, NamedTuple
 from quorate._analysis.graphs import Summaries
 from quorate._analysis.source_gaps import Sources
 from quorate._errors import ProtocolError
-from quorate._source.files import (
+from quorate._source.files_and_cells import (
     Definition,
     MissingSource,
     Source,
@@ -153,7 +153,7 @@ class Imports:
             scope.run_part(source)
         return scope.drawn
 
-    def result_of(self, function: Any) -> Drawn | None:
+    def result_of(self, function: object) -> Drawn | None:
         """Returns a draw that a function of the user returns."""
         function = _unwrapped(function)
         if type(function) is not types.FunctionType or not self._is_own(str(function.__module__)):
@@ -310,7 +310,7 @@ class _Draws:
         self._things: dict[int, Any] = {}
         self._summaries = Summaries(self._successors, self._is_draw)
 
-    def can_be_reached_from(self, thing: Any) -> bool:
+    def can_be_reached_from(self, thing: object) -> bool:
         """Returns true if a call of something may draw."""
         self._things[id(thing)] = thing
         return bool(self._summaries.of(id(thing)))
@@ -330,7 +330,7 @@ class _Draws:
         return list(map(id, parts))
 
 
-def _is_known(thing: Any) -> bool:
+def _is_known(thing: object) -> bool:
     return str(thing.__module__).partition(".")[0] in _KNOWN_MODULES
 
 
@@ -412,7 +412,7 @@ def _value_of(node: ast.expr, variables: _Variables) -> Any:
     return None
 
 
-def _is_stand_in(function: Any) -> bool:
+def _is_stand_in(function: object) -> bool:
     return type(function).__module__ == f"{PACKAGE}._virtual.worlds"
 
 
@@ -423,14 +423,14 @@ def _origin(function: Any) -> tuple[Any, Any]:
     return getattr(function, "__module__", None), getattr(function, "__name__", None)
 
 
-def _is_clock(function: Any) -> bool:
+def _is_clock(function: object) -> bool:
     module, name = _origin(function)
     if getattr(function, "__self__", None) in (datetime.datetime, datetime.date):
         return name in ("now", "utcnow", "today")
     return module == "time" and name in _CLOCKS
 
 
-def _is_chance(function: Any) -> bool:
+def _is_chance(function: object) -> bool:
     if isinstance(getattr(function, "__self__", None), random.Random):
         return True
 

@@ -47,9 +47,9 @@ from quorate._api.classes import DECLARATIONS, Durable
 from quorate._api.roles import PREDICATE, Role, declared
 from quorate._errors import NeedsReplay, ProtocolError
 from quorate._freezing.objects import has_equality, slots_of
+from quorate._source.attribute_lines import code_around_class
 from quorate._source.bytecode import Instruction, instructions
-from quorate._source.class_statements import code_around_class
-from quorate._source.files import MissingSource, definition_of, is_generated
+from quorate._source.files_and_cells import MissingSource, definition_of, is_generated
 from quorate._source.places import PACKAGE, TEST_TOOLS, Place, is_library
 from quorate._virtual.worlds import can_copy_cache, outside_message
 
@@ -108,7 +108,7 @@ class Use(NamedTuple):
 _Parts = Iterator[tuple[Any, Use]]
 
 
-def _forbidden_module(module: Any) -> str | None:
+def _forbidden_module(module: object) -> str | None:
     """Returns the key of `_MODULES` that a module, given by its name, is or is a part of."""
     parts = str(module).split(".")
     for prefix in (parts[0], ".".join(parts[:2])):
@@ -117,7 +117,7 @@ def _forbidden_module(module: Any) -> str | None:
     return None
 
 
-def _may_do_io(module: Any) -> bool:
+def _may_do_io(module: object) -> bool:
     """Returns true for the name of a module of Python that may do more than to compute."""
     package = str(module).partition(".")[0]
     return package in sys.stdlib_module_names and package.lstrip("_") not in _COMPUTING
@@ -366,7 +366,7 @@ class Inspection:
         starts_tasks = not names.isdisjoint(["spawn", "create_task", "ensure_future"])
         return bool(self.coroutines) if starts_tasks else not reached.isdisjoint(self.coroutines)
 
-    def watches(self, thing: Any) -> bool:
+    def watches(self, thing: object) -> bool:
         """Returns true if `check_shared` refuses a change of an object."""
         return id(thing) in self._watched or id(thing) in self.shared
 
@@ -431,7 +431,7 @@ class Inspection:
                     raise _changed(handler, f"{use.name}.{key}", place)
             saved.update(live)
 
-    def _visit_all(self, root: Any, use: Use) -> None:
+    def _visit_all(self, root: object, use: Use) -> None:
         """Visits all that an object leads to, depth first. Python's stack would be too small."""
         stack = [self._visit_inner_modules(), self._visit(root, use)]
         while stack:
@@ -452,7 +452,7 @@ class Inspection:
         ]:
             yield from waiting
 
-    def _visit(self, thing: Any, use: Use) -> _Parts:
+    def _visit(self, thing: object, use: Use) -> _Parts:
         """Examines an object that a handler can reach, once, and yields all that it refers to."""
         # The first value of a durable attribute is frozen, so each process gets its own copy.
         if id(thing) in self._visited or isinstance(thing, int | str | None | Durable):
@@ -590,7 +590,7 @@ class Inspection:
         self._owners.append((owner, saved))
         self._watched.add(id(owner if isinstance(owner, type) else vars(owner)))
 
-    def _refuse_forbidden(self, thing: Any, use: Use) -> None:
+    def _refuse_forbidden(self, thing: object, use: Use) -> None:
         """Refuses a forbidden built-in function or module, and all that comes from one."""
         # `q.timeout` raises this in the function that it cancels, so handlers may name it.
         if thing is asyncio.CancelledError:
@@ -732,7 +732,7 @@ class Inspection:
             elif operation != "EXTENDED_ARG":
                 loaded = _UNKNOWN if thing is None else thing
 
-    def _note_identity(self, function: types.FunctionType, loaded: Any, place: Place) -> None:
+    def _note_identity(self, function: types.FunctionType, loaded: object, place: Place) -> None:
         """Notes an `is` that could tell an object from its copy. `loaded` is its right operand."""
         # A special method such as `__eq__` may use `is` as a shortcut.
         if isinstance(loaded, _UNIQUE_TYPES) or function.__name__.startswith("__"):
@@ -751,7 +751,7 @@ class Inspection:
             message = "A state is copied between steps, so `is` cannot tell its parts apart."
             raise NeedsReplay(f"{message} Write == or !=.", place)
 
-    def _note_attribute(self, instruction: Instruction, receiver: Any, place: Place) -> None:
+    def _note_attribute(self, instruction: Instruction, receiver: object, place: Place) -> None:
         """Records an instruction that reads, assigns or deletes an attribute of `receiver`."""
         name = instruction.argval
         self.attributes[name].append(place)
@@ -803,7 +803,7 @@ class Inspection:
             self._watch_namespace(module, use)
 
     def _visit_use(
-        self, thing: Any, use: Use, within: types.ModuleType | None, is_receiver: bool
+        self, thing: object, use: Use, within: types.ModuleType | None, is_receiver: bool
     ) -> _Parts:
         """Visits an object that code names, either directly or as an attribute of a module
         `within`.
@@ -819,7 +819,7 @@ class Inspection:
             yield thing, use
 
 
-def _refuse_stream(thing: Any, use: Use) -> None:
+def _refuse_stream(thing: object, use: Use) -> None:
     """Refuses a stream that leads to the outside, and an object of Python that writes to one.
 
     `print` and `csv` fill its buffer from C, where no profiler sees it.
@@ -837,7 +837,7 @@ def _refuse_stream(thing: Any, use: Use) -> None:
             raise ProtocolError(outside_message(what, f"Through {use.name}, this"), use.place)
 
 
-def _only_names_allowed_class(thing: Any, following: Instruction) -> bool:
+def _only_names_allowed_class(thing: object, following: Instruction) -> bool:
     """Returns true for the module in `asyncio.CancelledError` and in `datetime.timedelta`."""
     is_attribute = following.opname in ("LOAD_ATTR", "LOAD_METHOD")
     if thing is datetime:

@@ -11,7 +11,7 @@ import types
 from typing import Any
 
 from quorate._errors import ProtocolError
-from quorate._source.files import (
+from quorate._source.files_and_cells import (
     ADVICE_FOR_TEXT,
     Definition,
     MissingSource,

@@ -22,7 +22,7 @@ from typing import Any
 
 from quorate._api.ballots import Ballot
 from quorate._source.bytecode import own_instructions
-from quorate._source.files import MissingSource, source_of
+from quorate._source.files_and_cells import MissingSource, source_of
 from quorate._source.places import Place
 
 #: The methods whose first argument is a key, and that touch no other entry.
@@ -147,7 +147,7 @@ def ballots_of(key: Any) -> list[Ballot] | None:
     return ballots
 
 
-def _compares_all_fields(kind: Any) -> bool:
+def _compares_all_fields(kind: object) -> bool:
     """Returns true for a dataclass with the `__eq__` that Python has generated for it."""
     if not dataclasses.is_dataclass(kind) or "__eq__" not in vars(kind):
         return False
@@ -166,7 +166,7 @@ class TableUse:
         #: The tables and keys that the step has overwritten. Reading those tells it nothing.
         self._overwritten: set[tuple[str, Any]] = set()
 
-    def note(self, table: str, key: Any, is_read: bool) -> None:
+    def note(self, table: str, key: object, is_read: bool) -> None:
         ballots = ballots_of(key)
         if ballots is None:
             self.reads_whole_table = True
@@ -191,42 +191,42 @@ class Table:
         self._use = use
         self._note_replaced = note_replaced
 
-    def _read(self, key: Any) -> Any:
+    def _read(self, key: object) -> Any:
         self._use.note(self._name, key, is_read=True)
         return self._real
 
-    def _overwrite(self, key: Any) -> Any:
+    def _overwrite(self, key: object) -> Any:
         self._use.note(self._name, key, is_read=False)
         return self._real
 
-    def __contains__(self, key: Any) -> bool:
+    def __contains__(self, key: object) -> bool:
         return key in self._read(key)
 
-    def __getitem__(self, key: Any) -> Any:
+    def __getitem__(self, key: object) -> Any:
         return self._read(key)[key]
 
-    def __setitem__(self, key: Any, value: Any) -> None:
+    def __setitem__(self, key: object, value: object) -> None:
         self._overwrite(key)[key] = value
 
-    def __delitem__(self, key: Any) -> None:
+    def __delitem__(self, key: object) -> None:
         del self._read(key)[key]
 
-    def get(self, key: Any, *default: Any) -> Any:
+    def get(self, key: object, *default: object) -> Any:
         return self._read(key).get(key, *default)
 
-    def setdefault(self, key: Any, *default: Any) -> Any:
+    def setdefault(self, key: object, *default: object) -> Any:
         return self._read(key).setdefault(key, *default)
 
-    def pop(self, key: Any, *default: Any) -> Any:
+    def pop(self, key: object, *default: object) -> Any:
         return self._read(key).pop(key, *default)
 
-    def add(self, key: Any) -> None:
+    def add(self, key: object) -> None:
         self._overwrite(key).add(key)
 
-    def discard(self, key: Any) -> None:
+    def discard(self, key: object) -> None:
         self._overwrite(key).discard(key)
 
-    def remove(self, key: Any) -> None:
+    def remove(self, key: object) -> None:
         self._read(key).remove(key)
 
     def clear(self) -> None:

@@ -25,7 +25,7 @@ import textwrap
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from quorate._source.files import MissingSource, definition_of
+from quorate._source.files_and_cells import MissingSource, definition_of
 
 #: The functions and methods that change nothing, and so may be applied to single outputs.
 _PURE_FUNCTIONS = {
@@ -84,7 +84,7 @@ class Members:
     can_shrink: bool = False
     is_dict: bool = False
 
-    def member(self, identity: Any) -> Witness:
+    def member(self, identity: object) -> Witness:
         return self.base | {Output(self.origins, identity)}
 
     def derived(self, node: ast.AST, **changes: Any) -> Members:
@@ -120,7 +120,7 @@ class NotUnderstood(Exception):
         self.why = why
 
 
-def count_witnesses(function: Any) -> tuple[int, str]:
+def count_witnesses(function: object) -> tuple[int, str]:
     """Returns 1 or 2 if so many outputs show each violation. Otherwise returns 0, and a clause."""
     try:
         definition = definition_of(function)

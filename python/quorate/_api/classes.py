@@ -24,7 +24,7 @@ from quorate._api.remote_calls import WAITING
 from quorate._api.step import READS_INBOX, READS_ME, READS_P0, READS_VALUES, SENDERS_WITH_BITS, Step
 from quorate._api.values import Process, Signed, Value, signed
 from quorate._errors import ProtocolError
-from quorate._source.class_statements import line_of_attribute, note_statement
+from quorate._source.attribute_lines import line_of_attribute, note_statement
 
 T = TypeVar("T")
 

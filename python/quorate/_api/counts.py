@@ -83,7 +83,7 @@ class Oracle:
         return self.unknown((QUOTIENT_KIND, "quotient", self.quotients.index((dividend, divisor))))
 
 
-def _constant(number: Any) -> int | Fraction:
+def _constant(number: object) -> int | Fraction:
     """Returns an operand as an exact number. Raises an error for a count or a rounded float."""
     if isinstance(number, int | Fraction):
         return number
@@ -118,7 +118,7 @@ class Count:
         self.__terms = terms or {}
         self.__oracle = oracle
 
-    def __plus(self, factor: int | Fraction, operand: Any) -> Count:
+    def __plus(self, factor: int | Fraction, operand: object) -> Count:
         """Returns `self + factor * operand`. All arithmetic is built on this."""
         addend = operand if isinstance(operand, Count) else Count(_constant(operand))
         terms = dict(self.__terms)
@@ -152,26 +152,26 @@ class Count:
         expression, _ = self._integral()
         return self.__oracle.is_at_most_zero(expression)
 
-    def __add__(self, operand: Any) -> Count:
+    def __add__(self, operand: object) -> Count:
         return self.__plus(1, operand)
 
     __radd__ = __add__
 
-    def __sub__(self, operand: Any) -> Count:
+    def __sub__(self, operand: object) -> Count:
         return self.__plus(-1, operand)
 
-    def __rsub__(self, operand: Any) -> Count:
+    def __rsub__(self, operand: object) -> Count:
         return (-self).__plus(1, operand)
 
     def __neg__(self) -> Count:
         return self * -1
 
-    def __mul__(self, factor: Any) -> Count:
+    def __mul__(self, factor: object) -> Count:
         return Count(0).__plus(_constant(factor), self)
 
     __rmul__ = __mul__
 
-    def __truediv__(self, divisor: Any) -> Count:
+    def __truediv__(self, divisor: object) -> Count:
         return self * (1 / Fraction(_constant(divisor)))
 
     def __floor__(self) -> Count:
@@ -183,22 +183,22 @@ class Count:
     def __ceil__(self) -> Count:
         return -(-self).__floor__()
 
-    def __floordiv__(self, divisor: Any) -> Count:
+    def __floordiv__(self, divisor: object) -> Count:
         return self.__truediv__(divisor).__floor__()
 
-    def __mod__(self, divisor: Any) -> Count:
+    def __mod__(self, divisor: object) -> Count:
         return self.__plus(-_constant(divisor), self.__floordiv__(divisor))
 
-    def __le__(self, operand: Any) -> bool:
+    def __le__(self, operand: object) -> bool:
         return self.__plus(-1, operand).__is_at_most_zero()
 
-    def __ge__(self, operand: Any) -> bool:
+    def __ge__(self, operand: object) -> bool:
         return (-self).__plus(1, operand).__is_at_most_zero()
 
-    def __lt__(self, operand: Any) -> bool:
+    def __lt__(self, operand: object) -> bool:
         return not self >= operand
 
-    def __gt__(self, operand: Any) -> bool:
+    def __gt__(self, operand: object) -> bool:
         return not self <= operand
 
     def __eq__(self, operand: object) -> bool:
@@ -234,11 +234,11 @@ class Votes:
         #: The number of this round, from 1.
         self.round = round
 
-    def __getitem__(self, message: Any) -> Count:
+    def __getitem__(self, message: object) -> Count:
         """Returns the number of processes from which `message` has come."""
         return sum((count for known, count in self.__counts if known == message), Count(0))
 
-    def __contains__(self, message: Any) -> bool:
+    def __contains__(self, message: object) -> bool:
         return self[message] > 0
 
     def __iter__(self) -> Any:
@@ -249,7 +249,7 @@ class Votes:
         """Returns the number of all messages."""
         return sum((count for _, count in self.__counts), Count(0))
 
-    def most_frequent(self, default: Any = None) -> tuple[Any, Count]:
+    def most_frequent(self, default: object = None) -> tuple[Any, Count]:
         """Returns the most frequent message, the first on a tie, and its count.
 
         If no message has come, it returns `default` and 0.

@@ -27,7 +27,7 @@ from fractions import Fraction
 from typing import Any, Literal, NoReturn, TypeVar, final
 
 from quorate._errors import Cancelled, ProtocolError, QuestionError
-from quorate._source.files import MissingSource, source_of_file
+from quorate._source.files_and_cells import MissingSource, source_of_file
 from quorate._source.places import caller, is_library
 
 T = TypeVar("T")
@@ -85,7 +85,7 @@ def suspend(step: Any, draw: tuple[str, int, int]) -> int:
     raise Suspended(step.suspended)
 
 
-def with_answers(step: Any, code: Callable[..., T], *arguments: Any) -> T:
+def with_answers(step: Any, code: Callable[..., T], *arguments: object) -> T:
     """Runs code whose comparisons `step` answers. Raises `Suspended` if it lacks an answer."""
     outer, _running.step = _running.step, step
     try:
@@ -102,7 +102,7 @@ def with_answers(step: Any, code: Callable[..., T], *arguments: Any) -> T:
     raise Suspended(step.suspended)
 
 
-def as_data(code: Callable[..., T], *arguments: Any) -> T:
+def as_data(code: Callable[..., T], *arguments: object) -> T:
     """Runs code of the package within a step, so that its comparisons ask no search."""
     outer, _running.step = _running.step, None
     try:
@@ -118,14 +118,14 @@ def _refuse(message: str) -> NoReturn:
     raise ProtocolError(message, caller())
 
 
-def _as_ms(duration: Any) -> Any:
+def _as_ms(duration: object) -> Any:
     """Returns a duration as a number of milliseconds, or `None` if it is no duration."""
     if isinstance(duration, datetime.timedelta):
         return duration / datetime.timedelta(milliseconds=1)
     return duration if isinstance(duration, int | float | Fraction) else None
 
 
-def timer_ms(duration: Any) -> Any:
+def timer_ms(duration: object) -> Any:
     """Returns the `ms` of a timer as a number. Refuses an instant and an elapsed time."""
     if type(duration) is int:
         return duration
@@ -137,7 +137,7 @@ def timer_ms(duration: Any) -> Any:
     return _as_ms(duration) if isinstance(duration, datetime.timedelta) else duration
 
 
-def timer_deadline(deadline: Any) -> Instant | float:
+def timer_deadline(deadline: object) -> Instant | float:
     """Returns the deadline of a timer: an instant, or an infinity for "long ago" and "never"."""
     if isinstance(deadline, Instant):
         return deadline
@@ -146,7 +146,7 @@ def timer_deadline(deadline: Any) -> Instant | float:
     return deadline or -math.inf
 
 
-def _extreme(number: Any) -> float:
+def _extreme(number: object) -> float:
     """Returns the infinity for which a number stands beside an instant, or refuses it."""
     if number not in (0, math.inf, -math.inf):
         _refuse(
@@ -319,7 +319,7 @@ def _reporting_lines_of(tree: ast.Module) -> set[int]:
     return reporting - others
 
 
-def _is_time(thing: Any) -> bool:
+def _is_time(thing: object) -> bool:
     """Returns true for a duration or an elapsed time."""
     return isinstance(thing, Elapsed) or _as_ms(thing) is not None
 
@@ -464,13 +464,13 @@ class Clocks:
         return ",".join(parts) or "usual"
 
 
-def ticks_of(duration: Any) -> int | None:
+def ticks_of(duration: object) -> int | None:
     """Returns the microseconds of a duration, or `None` unless they are whole and at most a day."""
     ms = _as_ms(duration)
     return round(float(ms) * 1000) if _is_multiple(ms, 1000, TIMER_MS_MAX) else None
 
 
-def _is_multiple(number: Any, parts: int, most: float) -> bool:
+def _is_multiple(number: object, parts: int, most: float) -> bool:
     """Returns true for a number from 0 to `most` that is a multiple of 1 / `parts`."""
     if isinstance(number, bool) or not isinstance(number, int | float | Fraction):
         return False

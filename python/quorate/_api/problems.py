@@ -13,14 +13,14 @@ from typing import Any, NamedTuple
 from quorate._api.values import Value
 
 
-def as_value(value: Any) -> Value | None:
+def as_value(value: object) -> Value | None:
     """Checks a decided or delivered value. `None` stands for no value."""
     if value is not None and not isinstance(value, int):
         raise TypeError(f"{value!r} is not a value: values are the numbers 0, 1, ...")
     return None if value is None else Value(value)
 
 
-def _as_bit(value: Any, n: int) -> Value | None:
+def _as_bit(value: object, n: int) -> Value | None:
     """Checks a decision that must be 0 or 1, such as abort or commit."""
     if value not in (0, 1):
         raise ValueError(f"{value!r} is not a decision: decide 0 or 1")

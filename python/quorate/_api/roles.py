@@ -54,7 +54,7 @@ def action(method: Callable[..., Any] | None = None, *, fair: bool | str = False
     use raises `ProtocolError`.
     """
 
-    def mark(method: Any) -> Any:
+    def mark(method: object) -> Any:
         if not inspect.isfunction(method) or fair not in (False, True, "strong"):
             forms = '@q.action, @q.action(fair=True) or @q.action(fair="strong")'
             raise ProtocolError(f"Write {forms} above a method.", caller())
@@ -73,10 +73,10 @@ class Constant:
             return self
         return process._quorate.read_size("a parameter").constants[id(self)]
 
-    def __set__(self, process: Any, value: Any) -> None:
+    def __set__(self, process: Any, value: object) -> None:
         process._quorate.refuse("A parameter or a role cannot be changed. Use another name.")
 
-    def _refuse(self, *_: Any) -> NoReturn:
+    def _refuse(self, *_: object) -> NoReturn:
         """Refuses a test of the descriptor itself, as in `if Lock.is_fenced`, which is constant."""
         raise ProtocolError("Read a parameter or a role from a process: self.NAME.", caller())
 
@@ -198,7 +198,7 @@ class Parameter(Constant):
         raise QuestionError(f"{name} cannot be {text!r}: take {' or '.join(self.values)}")
 
 
-def parameter(*values: Any) -> Any:
+def parameter(*values: object) -> Any:
     """Declares a constant, and the values (or the `range`) for which the protocol is correct.
 
     Write it in the body of the class, as in `retries = q.parameter(1, 2, 3)`, and read it as

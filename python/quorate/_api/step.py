@@ -161,6 +161,8 @@ class Step:
     shown_instant: Place | None = None
     #: Whether it is evaluating the condition of a `q.until`.
     is_in_condition = False
+    #: How many of its draws are readings of the clock.
+    readings = 0
     #: How many timers it has started, in a model with clocks.
     timer_starts = 0
 
@@ -211,7 +213,7 @@ class Step:
         self.refusal = kind(message, place or caller())
         raise self.refusal
 
-    def freeze(self, what: str, thing: Any, place: Place | None = None) -> _core.Frozen:
+    def freeze(self, what: str, thing: object, place: Place | None = None) -> _core.Frozen:
         """Freezes `thing`, or refuses it. `what` names it in the error, as "message" does."""
         try:
             if self.group.has_clocks:
@@ -233,13 +235,13 @@ class Step:
             self.refuse(f"In ThresholdRounds, a handler cannot use {name}. Use counts.")
         return self.group
 
-    def message(self, message: Any, place: Place | None = None, to: int = 0) -> _core.Frozen:
+    def message(self, message: object, place: Place | None = None, to: int = 0) -> _core.Frozen:
         """Freezes a message for the process `to`, and notes that it was sent."""
         frozen = self.freeze("message", message, place)
         self.group.note_sent(frozen, to)
         return frozen
 
-    def process(self, process: Any) -> Process:
+    def process(self, process: object) -> Process:
         """Returns the `Process` with a number, or raises `ValueError` if there is none."""
         count = len(self.read_size("a process").processes)
         if not isinstance(process, int) or not 0 <= process < count:
@@ -261,7 +263,7 @@ class Step:
         """Returns an index below `options`: 0 at first, and each in turn after many draws."""
         return max(0, len(self.draws) - EQUAL_GUESSES_MAX) % options
 
-    def new_ballot(self, method: str, above: Any, owner: int) -> Ballot:
+    def new_ballot(self, method: str, above: object, owner: int) -> Ballot:
         """Draws a ballot that is larger than `above`. `owner` is a process plus 1, or else 0."""
         if not isinstance(above, Ballot):
             self.refuse(f"{method} takes a q.Ballot, not {above!r}. The smallest is q.Ballot().")
@@ -287,7 +289,7 @@ class Step:
             self.tasks.require_engine_clock()
         if not self.group.has_clocks:
             self.refuse("This reads the clock. Write clocks = q.Clocks() in the checked class.")
-        if sum(method.startswith("now ") for method, _, _ in self.draws) >= READINGS_MAX:
+        if self.readings >= READINGS_MAX:
             self.refuse(
                 "One step reads the clock without end. No time passes in a step unless its "
                 "process pauses, so wait with a timer or with await q.sleep(until=deadline)."
@@ -306,6 +308,7 @@ class Step:
         file, line = caller() or ("", 0)
         method = f"now {os.path.basename(file)}"
         operand = line << 2 | is_after_output << 1 | is_after_send
+        self.readings += 1
         if len(self.draws) >= len(self.choices):
             return reading_of(suspend(self, (method, operand, 0)) << 1 | 1)
         return reading_of(self.draw(method, operand, 0))
@@ -317,11 +320,10 @@ class Step:
 
         kinds = [effect[0] for effect in self.effects]
         sends = kinds.count("send") + self.group.n * kinds.count("broadcast")
-        readings = sum(method.startswith("now ") for method, _, _ in self.draws)
         self.timer_starts += 1
-        return sends, kinds.count("output"), readings, self.timer_starts
+        return sends, kinds.count("output"), self.readings, self.timer_starts
 
-    def add_timer(self, name: Any, ms: Any, at: Any, start: TimerStart) -> None:
+    def add_timer(self, name: object, ms: object, at: object, start: TimerStart) -> None:
         """Sets a timer for the instant `at`, or if that is `None`, for the duration `ms`."""
         if at is not None:
             deadline = timer_deadline(at)
@@ -338,7 +340,7 @@ class Step:
             raise ValueError(f"a timer runs between 0 ms and a day, not {number} ms")
         self.effects.append(("set_timer", self.timer_name(name), round(number * 1000), *start))
 
-    def timer_name(self, name: Any) -> _core.Frozen:
+    def timer_name(self, name: object) -> _core.Frozen:
         """Freezes the name of a timer, or refuses it."""
         frozen = self.freeze("name", with_ints(name))
         if self.group.has_clocks and frozen.has_instants():
@@ -363,7 +365,7 @@ class Step:
         option: T = listed[self.draw(method, len(listed), self.guess(len(listed)))]
         return option
 
-    def output(self, method: str, output: Any) -> None:
+    def output(self, method: str, output: object) -> None:
         """Records an output, such as a decision. `method` must be that of the class's problem."""
         group = self.group
         expected = PROBLEMS[group.problem].output

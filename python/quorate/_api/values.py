@@ -99,7 +99,7 @@ class Signed(Generic[T]):
         raise ProtocolError("A signature cannot be forged. Write self.sign(body).", caller())
 
 
-def signed(body: Any, signers: tuple[Process, ...]) -> Signed[Any]:
+def signed(body: object, signers: tuple[Process, ...]) -> Signed[Any]:
     """Makes a chain with any signers, past the constructor. Only the package may call it."""
     chain: Signed[Any] = object.__new__(Signed)
     vars(chain).update(body=body, signers=signers)

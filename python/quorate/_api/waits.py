@@ -50,7 +50,7 @@ class Scheduler(typing.Protocol):
     def note_used(self, awaitable: Awaitable) -> bool:
         """Notes that something is awaited. Returns false if it has been before."""
 
-    def spawn(self, coroutine: Any) -> None:
+    def spawn(self, coroutine: object) -> None:
         """Adds a task that begins in a later step."""
 
     def send_without_reply(self, call: ServiceCall) -> None:
@@ -154,11 +154,11 @@ class Awaitable:
             self._running = self.runner(self.use())
         return self._running
 
-    def send(self, value: Any) -> Any:
+    def send(self, value: object) -> Any:
         """With `throw` and `close`, this makes it a `collections.abc.Coroutine`."""
         return self._coroutine().send(value)
 
-    def throw(self, *error: Any) -> Any:
+    def throw(self, *error: object) -> Any:
         """Raises an exception at its wait, as the cancellation of its task does."""
         return self._coroutine().throw(*error)
 
@@ -185,7 +185,7 @@ def remote_method(process: Any, name: str) -> Callable[..., Awaitable]:
         raise AttributeError(f"'Process' object has no attribute {name!r}")
     method = tasks.method_of(process, name)
 
-    def call(*arguments: Any, **keywords: Any) -> Awaitable:
+    def call(*arguments: Any, **keywords: object) -> Awaitable:
         # An object that is served may have a method whose parameters Python cannot tell.
         if method is not None:
             try:
@@ -203,7 +203,7 @@ def remote_method(process: Any, name: str) -> Callable[..., Awaitable]:
     return call
 
 
-def _is_call(thing: Any) -> bool:
+def _is_call(thing: object) -> bool:
     """Returns true for a single call of a service, without a timeout."""
     return isinstance(thing, Awaitable) and thing.kind == "call" and not thing.has_timer
 
@@ -231,7 +231,7 @@ def _calls(
     return tuple(calls)
 
 
-def discard(thing: Any) -> None:
+def discard(thing: object) -> None:
     """Closes a coroutine that will never run, so that Python does not also warn about it."""
     if isinstance(thing, Awaitable):
         thing = thing.coroutine
@@ -239,7 +239,7 @@ def discard(thing: Any) -> None:
         thing.close()
 
 
-def gather(*calls: Any) -> Awaitable:
+def gather(*calls: object) -> Awaitable:
     """Makes several calls at once. Awaiting it returns the list of their results, in this order.
 
     For example, `a, b = await q.gather(self.store.get("a"), self.store.get("b"))`. The first
@@ -340,7 +340,7 @@ def timeout(
     return dataclasses.replace(awaited.use(), ms=timer_ms(ms), at=deadline).made()
 
 
-def spawn(started: Any) -> None:
+def spawn(started: object) -> None:
     """Starts something, and does not wait for it.
 
     A call of a service is sent, and gets no reply. A call of one's own `async def` begins in a

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from quorate._api.classes import Service
 from quorate._design.design import Design
 from quorate._execution.driver import Driver
+from quorate._execution.evaluator import Evaluator
 from quorate._execution.executors import Executors
 from quorate._execution.handlers import Handlers, Network, Setup
-from quorate._execution.predicates import Evaluator
 from quorate._execution.runtime import Runtime
 from quorate._retry import Choices, Retry
 

@@ -14,7 +14,7 @@ from quorate._check.attempt import Attempt
 from quorate._design.design import Design
 from quorate._design.replayed_roles import REPLAY_SETTINGS
 from quorate._design.role_classes import RoleClass
-from quorate._execution.predicates import Evaluator
+from quorate._execution.evaluator import Evaluator
 from quorate._execution.runtime import Runtime
 from quorate._proofs.anonymous import Machine, machine
 from quorate._proofs.automaton import automaton

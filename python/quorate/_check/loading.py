@@ -19,7 +19,7 @@ from typing import TextIO
 from quorate._api.classes import Protocol, Rounds
 from quorate._api.roles import Role, declared
 from quorate._errors import Error, FileError, ProtocolError, QuestionError
-from quorate._source.files import MissingSource, read_for_execution
+from quorate._source.files_and_cells import MissingSource, read_for_execution
 
 #: The streams that files were given. One that is collected would close the buffer below it.
 _streams: list[TextIO] = []

@@ -228,7 +228,7 @@ def _event_as_line(number: int, event: Mapping[str, Any] | Sequence[Any]) -> str
         raise QuestionError(message) from None
 
 
-def _set_as_list(value: Any) -> list[Any]:
+def _set_as_list(value: object) -> list[Any]:
     """Lets `json.dumps` write a set. It expects a `TypeError` for any other object."""
     if not isinstance(value, set | frozenset):
         raise TypeError

@@ -22,7 +22,7 @@ from quorate._design.replayed_roles import is_design_of
 from quorate._design.signatures import check_signatures
 from quorate._errors import ProtocolError, UnfinishedError
 from quorate._retry import Choices, Retry
-from quorate._source.files import forget_files, hash_of_files
+from quorate._source.files_and_cells import forget_files, hash_of_files
 from quorate._virtual import worlds
 
 

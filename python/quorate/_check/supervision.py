@@ -41,7 +41,7 @@ _CALLERS = tuple(
         "_check.attempt",
         "_check.subject",
         "_execution.driver",
-        "_execution.predicates",
+        "_execution.evaluator",
         "_proofs.anonymous",
         "_proofs.automaton",
     )
@@ -216,7 +216,7 @@ class Output:
         return remaining
 
 
-def _word(value: Any) -> str:
+def _word(value: object) -> str:
     """Spells an item of a list or a table as the command line does: `None` is "-", `True` is 1."""
     if value is None:
         return "-"
@@ -225,7 +225,7 @@ def _word(value: Any) -> str:
     return str(value)
 
 
-def _as_json(key: str, value: Any) -> Any:
+def _as_json(key: str, value: object) -> Any:
     """Returns the value of a keyword as a scenario file would have it."""
     if isinstance(value, bool):
         return value

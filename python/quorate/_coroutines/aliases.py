@@ -36,7 +36,7 @@ class Reference(NamedTuple):
     path: tuple[Any, ...]
 
 
-def _parts(thing: Any) -> Any:
+def _parts(thing: object) -> Any:
     """Returns the parts of an object, each with its key, index or name."""
     if isinstance(thing, dict):
         # `thing.items()` would count as code of the user that depends on the dict's order.
@@ -48,7 +48,7 @@ def _parts(thing: Any) -> Any:
     return getattr(thing, "__dict__", {}).items()
 
 
-def _is_value(thing: Any) -> bool:
+def _is_value(thing: object) -> bool:
     """Returns true if nothing in an object can change, so that a copy is as good."""
     is_frozen = getattr(getattr(thing, "__dataclass_params__", None), "frozen", False)
     if isinstance(thing, tuple) or (is_frozen and not isinstance(thing, type)):
@@ -56,7 +56,7 @@ def _is_value(thing: Any) -> bool:
     return isinstance(thing, _ATOMS) or hasattr(thing, "_quorate_key")
 
 
-def _note(thing: Any, reference: Reference, known: dict[int, Reference]) -> None:
+def _note(thing: object, reference: Reference, known: dict[int, Reference]) -> None:
     """Adds to `known`, by `id`, the first path to each mutable object within `thing`."""
     if id(thing) in known or _is_value(thing):
         return
@@ -73,7 +73,7 @@ def _variables(frames: Frames) -> Iterator[tuple[Address, dict[str, Any]]]:
                 yield (task, depth, name), variables
 
 
-def encoded(process: Any, frames: Frames) -> Record:
+def encoded(process: object, frames: Frames) -> Record:
     """Returns a copy of the frames in which each variable that is an alias is a `Reference`."""
     copies: Frames = {}
     for task, stack in frames.items():
@@ -104,7 +104,7 @@ def encoded(process: Any, frames: Frames) -> Record:
     return Record({task: tuple(stack) for task, stack in copies.items()})
 
 
-def _size(thing: Any, process: Any) -> int:
+def _size(thing: object, process: object) -> int:
     """Counts the mutable objects within `thing`, without looking into the process."""
     known = {id(process): Reference(None, ())}
     _note(thing, Reference(None, ()), known)

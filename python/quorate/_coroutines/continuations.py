@@ -32,11 +32,11 @@ from quorate._coroutines.control_flow import (
     parse,
 )
 from quorate._errors import Cancelled, NeedsReplay, ProtocolError
-from quorate._source.files import MissingSource, source_of, with_nested
+from quorate._source.files_and_cells import MissingSource, source_of, with_nested
 from quorate._source.places import caller
 
 
-def _sequence(items: Any, is_new: bool) -> Any:
+def _sequence(items: object, is_new: bool) -> Any:
     """Returns the items of a `for` loop that waits, as data. An iterator would not be data.
 
     A list is kept itself, because the loop must see what other handlers do to it meanwhile. If it
@@ -94,7 +94,7 @@ def _definition(function: Any) -> ast.AsyncFunctionDef:
     return definition
 
 
-def _is_repeatable(awaited: Any) -> bool:
+def _is_repeatable(awaited: object) -> bool:
     """Returns true if evaluating an awaited expression again gives the same condition.
 
     A function is not data, so the condition of `q.until` cannot be stored. It is made anew in
@@ -116,7 +116,7 @@ def _is_repeatable(awaited: Any) -> bool:
     return _is_repeatable(condition) and not has_side_effect
 
 
-def _names_function(node: Any) -> bool:
+def _names_function(node: object) -> bool:
     """Returns true for a name, a method, or a lambda without default arguments.
 
     A default argument would be evaluated again, and might then have another value.
@@ -352,7 +352,7 @@ class Frame(NamedTuple):
     variables: dict[str, Any]
 
 
-def _returning(value: Any) -> Callable[[], Any]:
+def _returning(value: object) -> Callable[[], Any]:
     """Returns the `resume` of a wait that ends with a value."""
     return lambda: value
 
@@ -374,7 +374,7 @@ class Continuation:
         #: The outermost frame comes first.
         self.frames = frames
 
-    def send(self, value: Any) -> Any:
+    def send(self, value: object) -> Any:
         """Returns what is awaited next, or raises `StopIteration` with the result."""
         return self._resume(lambda: value)
 

@@ -23,7 +23,7 @@ from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple, NoReturn
 
 from quorate._errors import NeedsReplay
-from quorate._source.files import parse_template
+from quorate._source.files_and_cells import parse_template
 
 #: The prefix of the variables that the graph adds, and of the helpers that it calls.
 PREFIX = "_quorate_"
@@ -102,7 +102,7 @@ def assigned(node: ast.AST) -> set[str]:
     return names
 
 
-def parse(template: str, origin: ast.AST, **parts: Any) -> Any:
+def parse(template: str, origin: ast.AST, **parts: object) -> Any:
     """Returns one statement at the place of `origin`. The `parts` replace the names in it.
 
     A part is a syntax tree, or the name of a variable. Any other name that begins with an
@@ -269,7 +269,7 @@ class Graph:
         self._hoist_operands(node, origin, before)
         return node
 
-    def _hoist_operands(self, node: Any, origin: ast.stmt, before: list[ast.stmt]) -> None:
+    def _hoist_operands(self, node: object, origin: ast.stmt, before: list[ast.stmt]) -> None:
         """Does the work of `_hoist` for an expression that evaluates all its operands in order."""
         slots = list(_operands(node))
         last = max(index for index, (owner, key) in enumerate(slots) if _has(owner[key], ast.Await))
@@ -595,7 +595,7 @@ def _fields(node: ast.AST) -> dict[str, Any]:
     return {name: getattr(node, name) for name in names if hasattr(node, name)}
 
 
-def _copy(node: Any) -> Any:
+def _copy(node: object) -> Any:
     """Copies a syntax tree. Hoisting changes it, and a `finally` block is hoisted several times."""
     if isinstance(node, ast.AST):
         return type(node)(**{field: _copy(value) for field, value in _fields(node).items()})

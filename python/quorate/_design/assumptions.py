@@ -14,11 +14,11 @@ from typing import NamedTuple
 from quorate._analysis.failed_calls import Reaction
 from quorate._analysis.inspection import Inspection
 from quorate._api.roles import written
+from quorate._design.attribute_lookup import listed_names
 from quorate._design.declaration import Declaration
 from quorate._design.role_classes import RoleClass
-from quorate._design.settings import listed_names
 from quorate._errors import ProtocolError
-from quorate._source.class_statements import line_of_attribute
+from quorate._source.attribute_lines import line_of_attribute
 
 #: The rules of the model, in the order of `Assumption::ALL` in the kernel.
 ASSUMPTIONS = (

@@ -38,7 +38,7 @@ from quorate._coroutines.continuations import Programs
 from quorate._design.role_classes import RoleClass
 from quorate._errors import BUGS, NeedsReplay, ProtocolError
 from quorate._source.bytecode import instructions, line_starts, operation_at
-from quorate._source.files import with_nested
+from quorate._source.files_and_cells import with_nested
 from quorate._source.places import PACKAGE, Place
 
 _HANDLERS = ("__init__", "start", "on_input", "on_message", "on_timer", "send", "receive")
@@ -313,12 +313,12 @@ class Coverage:
             self._callers[role] = waits and any(can_be_called)
         return self._callers[role]
 
-    def may_fail(self, function: Any) -> bool:
+    def may_fail(self, function: object) -> bool:
         """Returns true if a function, or one that it calls, has an assertion or a `raise`."""
         # If its code is not the user's, nothing is known about it.
         return bool(self._can_fail(function) or not self._is_own(function))
 
-    def may_catch(self, function: Any) -> bool:
+    def may_catch(self, function: object) -> bool:
         """Returns true if a function, or one that it calls, may catch an exception."""
         return bool(self._can_catch(function))
 
@@ -653,7 +653,7 @@ class Coverage:
         return any(kind.__name__ in names or kind in listed for kind in kinds)
 
     def trace(
-        self, work: Callable[..., Any], *arguments: Any, mistakes: Mistakes | None = None
+        self, work: Callable[..., Any], *arguments: object, mistakes: Mistakes | None = None
     ) -> tuple[Any, int]:
         """Returns the result of `work(*arguments)`, and the points that it has run.
 

@@ -17,11 +17,11 @@ from quorate._api.classes import Base, Protocol, Rounds, Service
 from quorate._api.problems import ALIASES, PROBLEMS, default_promises
 from quorate._api.roles import Constant, Parameter, takes, written
 from quorate._api.threshold import ThresholdRounds
-from quorate._design.model import Model, read_model
+from quorate._design.attribute_lookup import Settings, listed_names
+from quorate._design.fault_model import Model, read_model
 from quorate._design.role_classes import RoleClass, read_role, read_roles, with_distinct_names
-from quorate._design.settings import Settings, listed_names
 from quorate._errors import ProtocolError, QuestionError
-from quorate._source.class_statements import line_of_attribute
+from quorate._source.attribute_lines import line_of_attribute
 from quorate._source.places import Place, head
 
 #: The names of built-in settings, of the parameters of predicates, and of inherited members.

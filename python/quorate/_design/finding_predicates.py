@@ -16,14 +16,14 @@ from typing import Any
 from quorate._analysis.witnesses import count_witnesses
 from quorate._api.classes import Service
 from quorate._api.roles import PREDICATE, SERVED
+from quorate._design.attribute_lookup import listed_names
 from quorate._design.design import Design
 from quorate._design.predicates import Points, Predicate, View
 from quorate._design.role_classes import RoleClass
-from quorate._design.settings import listed_names
 from quorate._design.signatures import refuse_coroutine
 from quorate._errors import ProtocolError
 from quorate._source.bytecode import returns_value
-from quorate._source.files import MissingSource, definition_of
+from quorate._source.files_and_cells import MissingSource, definition_of
 from quorate._source.places import head
 
 #: The words that betray a predicate with a wrong name, and the kind that is meant.
@@ -96,7 +96,7 @@ def _separate_claims(
     return [("", first), *((f"_of_{next(iter(shared)).name}", shared) for shared in others)]
 
 
-def _is_predicate(name: str, member: Any, role: RoleClass, design: Design) -> bool:
+def _is_predicate(name: str, member: object, role: RoleClass, design: Design) -> bool:
     """Returns true if a member of a class is a predicate.
 
     Raises `ProtocolError` if it seems meant as one, but would silently go unchecked.
@@ -125,7 +125,7 @@ def _known_names(design: Design) -> list[str]:
     return ["processes", "messages", "outputs", *design.constants]
 
 
-def _is_helper(function: Any, design: Design) -> bool:
+def _is_helper(function: object, design: Design) -> bool:
     """Returns true for a method with arguments of its own, such as `is_final(self, block)`."""
     if not inspect.isfunction(function):
         return False
@@ -134,7 +134,7 @@ def _is_helper(function: Any, design: Design) -> bool:
     return names[:1] == ["self"] and any(name not in known for name in names[1:])
 
 
-def _refuse_near_miss(name: str, function: Any, role: RoleClass) -> None:
+def _refuse_near_miss(name: str, function: object, role: RoleClass) -> None:
     """Refuses a method that nothing calls, and that seems meant as a predicate or handler."""
     if not inspect.isroutine(function) or not hasattr(function, "__code__"):
         return
@@ -220,7 +220,7 @@ def _description(kind: str, function: Callable[..., Any]) -> str | None:
     return text or _claim(kind, function) or None
 
 
-def _claim(kind: str, function: Any) -> str:
+def _claim(kind: str, function: object) -> str:
     """Says what a predicate of liveness requires, in the words of its code if that is one line."""
     try:
         definition = definition_of(function)

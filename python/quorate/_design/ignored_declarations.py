@@ -30,8 +30,8 @@ from quorate._api.roles import HANDLERS, PREDICATE, Constant, Parameter, declare
 from quorate._design.design import Design
 from quorate._design.role_classes import RoleClass
 from quorate._errors import ProtocolError
-from quorate._source.class_statements import line_of_attribute, line_of_class
-from quorate._source.files import Definition
+from quorate._source.attribute_lines import line_of_attribute, line_of_class
+from quorate._source.files_and_cells import Definition
 from quorate._source.places import PACKAGE
 
 #: The declarations about the network, which only a `Protocol` has.
@@ -154,7 +154,7 @@ def _advice_for(name: str, cls: type) -> str:
     return f"Write it in the class statement, as in class {cls.__name__}(q.{base}, {keyword})."
 
 
-def _check_place(design: Design, role: RoleClass, owner: type, name: str, value: Any) -> None:
+def _check_place(design: Design, role: RoleClass, owner: type, name: str, value: object) -> None:
     """Refuses a declaration with the right name in the wrong class, or in the wrong form."""
     if name in ("n", "f") and not design.in_rounds:
         _refuse(owner, name, "does not set the size of the group", _advice_for(name, role.cls))
@@ -193,7 +193,7 @@ def _check_place(design: Design, role: RoleClass, owner: type, name: str, value:
             _refuse(owner, name, why, _advice_for(name, design.cls))
 
 
-def _check_delay(design: Design, owner: type, name: str, value: Any) -> None:
+def _check_delay(design: Design, owner: type, name: str, value: object) -> None:
     """Refuses an attribute that no code reads, and that looks like the bound on delays."""
     is_data = isinstance(value, int | float | str | tuple | list | timedelta | Fraction | Parameter)
     if not is_data or name in design.inspection.assigned or design.in_rounds:
@@ -224,7 +224,7 @@ def _shipped_settings(cls: type) -> set[str]:
 
 
 def _check_spelling(
-    design: Design, role: RoleClass, owner: type, name: str, value: Any, known: set[str]
+    design: Design, role: RoleClass, owner: type, name: str, value: object, known: set[str]
 ) -> None:
     """Refuses an attribute that no code mentions, and that looks like one of the `known` ones."""
     if name in known or name in _KEYWORDS or name in design.inspection.attributes:

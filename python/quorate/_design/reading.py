@@ -34,7 +34,7 @@ from quorate._design.role_classes import RoleClass
 from quorate._errors import NeedsReplay, ProtocolError, Unfreezable
 from quorate._freezing.objects import new_codec
 from quorate._retry import Choices
-from quorate._source.class_statements import line_of_attribute
+from quorate._source.attribute_lines import line_of_attribute
 
 
 def read_design(declared: Declaration, choices: Choices) -> Design:

@@ -15,7 +15,7 @@ from quorate._api.instants import TIMER_MS_MAX, Clocks
 from quorate._api.roles import SERVED, written
 from quorate._coroutines.continuations import Programs
 from quorate._design.declaration import Declaration
-from quorate._design.model import Model
+from quorate._design.fault_model import Model
 from quorate._design.role_classes import RoleClass, roots_of
 from quorate._errors import NeedsNumbers, NeedsReplay
 from quorate._retry import Choices, Reason, Retry
@@ -27,7 +27,7 @@ _EXACT_CLOCK = ("its clock is never set back", "no two readings of it coincide")
 
 
 #: The class attributes that bound a replay, in the order of `Bounds` in
-#: `_execution/replay/bounds.py`.
+#: `_execution/replay/iteration_bounds.py`.
 REPLAY_SETTINGS = {
     "max_iterations": "how often a search follows each while loop of replayed code",
     "max_overlaps": "how many events may reach a replayed process while its event loop is busy",

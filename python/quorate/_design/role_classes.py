@@ -19,7 +19,7 @@ from quorate._errors import ProtocolError
 from quorate._source.bytecode import own_instructions
 
 
-def _may_read_value(on_input: Any) -> bool:
+def _may_read_value(on_input: object) -> bool:
     """Returns false only if the bytecode of `on_input(self, value)` never touches `value`.
 
     A check then need not try different inputs. So every doubt must give true.
@@ -93,7 +93,7 @@ class RoleClass:
         method = inspect.getattr_static(self.factory, name, None)
         return method if inspect.isfunction(method) and isinstance(self.factory, type) else None
 
-    def serve(self, process: Any, name: str, arguments: tuple[Any, ...]) -> Any:
+    def serve(self, process: object, name: str, arguments: tuple[Any, ...]) -> Any:
         """Calls a method for another process. Returns its result, or its coroutine."""
         positional, keywords = split_arguments(arguments)
         if self.factory is None:

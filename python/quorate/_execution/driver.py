@@ -14,9 +14,9 @@ from quorate._api.instants import Suspended
 from quorate._api.step import READS_ME, Answer, Draw
 from quorate._design.coverage import as_bytes
 from quorate._errors import NeedsNumbers, NeedsReplay
-from quorate._execution.executor import Call, Executor, Footprint, Repetition, Report, Result
 from quorate._execution.executors import Executors
 from quorate._execution.handlers import Handlers
+from quorate._execution.interface import Call, Executor, Footprint, Repetition, Report, Result
 from quorate._execution.listings import listing, numbered_line
 from quorate._execution.refusals import growth_error, nondeterministic
 from quorate._execution.sequential import compare, operate
@@ -80,6 +80,9 @@ class Driver:
         except Suspended as suspended:
             nothing = self._runtime.codec.freeze(())
             return Report(Result(call.state, nothing, suspended.args[0]), READS_ME, 0)
+
+        for (_, _, drawn), prescribed in zip(report.result.draws, call.choices, strict=False):
+            assert drawn == prescribed, "the engines would cache this step under other choices"
 
         # A boot that only sets first values, and an action that does nothing, must not make an
         # attribute or that action look exercised.

@@ -14,11 +14,11 @@ from quorate._design.predicates import Predicate
 from quorate._design.replayed_roles import REPLAY_SETTINGS
 from quorate._errors import NeedsReplay, ProtocolError, QuestionError, UnfinishedError
 from quorate._execution.compiled.executor import CompiledExecutor
-from quorate._execution.executor import Executor
 from quorate._execution.handlers import Handlers, Setup
-from quorate._execution.replay.bounds import BoundMet
+from quorate._execution.interface import Executor
 from quorate._execution.replay.executor import Histories, ReplayExecutor
 from quorate._execution.replay.inspector import Inspector, inspected
+from quorate._execution.replay.iteration_bounds import BoundMet
 from quorate._execution.runtime import Runtime
 from quorate._source.places import Place, shown
 

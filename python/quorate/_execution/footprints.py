@@ -34,17 +34,17 @@ def with_footprints(cls: type, variables: Sequence[str], tables: Tables) -> type
     step_of = cls._quorate.__get__  # type: ignore[attr-defined]
     base: Any = cls
 
-    def table_use(process: Any) -> TableUse:
+    def table_use(process: object) -> TableUse:
         step = step_of(process)
         if step.table_use is None:
             step.table_use = TableUse()
         use: TableUse = step.table_use
         return use
 
-    def note_set(process: Any, name: str) -> None:
+    def note_set(process: object, name: str) -> None:
         step_of(process).variables_set |= bits.get(name, last_variable)
 
-    def get(process: Any, name: str) -> Any:
+    def get(process: object, name: str) -> Any:
         # A constant or a method of the class counts as the last variable, because `setattr` could
         # hide it. As long as no step sets that variable, reading it ties no parts together.
         step_of(process).variables_read |= bits.get(name, last_variable)
@@ -64,7 +64,7 @@ def with_footprints(cls: type, variables: Sequence[str], tables: Tables) -> type
         table_use(process).reads_whole_table = bool(tables.names)
         return value
 
-    def put(process: Any, name: str, value: Any) -> None:
+    def put(process: object, name: str, value: object) -> None:
         note_set(process, name)
         if name in tables.names and isinstance(value, dict | set):
             keys = dict.__iter__(value) if isinstance(value, dict) else set.__iter__(value)
@@ -72,7 +72,7 @@ def with_footprints(cls: type, variables: Sequence[str], tables: Tables) -> type
                 table_use(process).reads_whole_table = True
         base.__setattr__(process, name, value)
 
-    def delete(process: Any, name: str) -> None:
+    def delete(process: object, name: str) -> None:
         # It fails if there is no such attribute, so it also reads that.
         step_of(process).variables_read |= bits.get(name, last_variable)
         note_set(process, name)
@@ -93,11 +93,11 @@ def with_uses(cls: type, note: Callable[[str, Place, bool], None]) -> type:
         frame = sys._getframe(2)
         note(name, (frame.f_code.co_filename, frame.f_lineno), is_assignment)
 
-    def get(process: Any, name: str) -> Any:
+    def get(process: object, name: str) -> Any:
         note_caller(name, False)
         return base.__getattribute__(process, name)
 
-    def put(process: Any, name: str, value: Any) -> None:
+    def put(process: object, name: str, value: object) -> None:
         note_caller(name, True)
         base.__setattr__(process, name, value)
 

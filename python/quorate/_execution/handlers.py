@@ -10,7 +10,7 @@ from quorate._api.counts import Oracle
 from quorate._api.step import Group, Step
 from quorate._api.values import Process
 from quorate._errors import ProtocolError
-from quorate._execution.executor import Call
+from quorate._execution.interface import Call
 from quorate._execution.runtime import Runtime
 from quorate._freezing.objects import Record
 

@@ -6,7 +6,7 @@ from quorate._api.remote_calls import INCARNATION
 from quorate._design.design import Design
 from quorate._errors import ProtocolError
 from quorate._execution.compiled.tasks import COUNTER
-from quorate._execution.executor import Call
+from quorate._execution.interface import Call
 from quorate._source.places import Place
 
 

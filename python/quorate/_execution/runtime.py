@@ -14,9 +14,9 @@ from quorate._design.predicates import Predicate
 from quorate._design.replayed_roles import retry_for
 from quorate._design.role_classes import RoleClass, roots_of
 from quorate._errors import Cancelled, Error, NeedsReplay, ProtocolError, Unfreezable
-from quorate._execution.conditions import TestedFields
 from quorate._execution.isolation.module_state import ModuleState
 from quorate._execution.isolation.outside import Outside
+from quorate._execution.never_conditions import TestedFields
 from quorate._execution.replay.states import HISTORY
 from quorate._freezing.objects import Record, new_codec
 from quorate._freezing.orders import EVERY_HOLDER, Orders

@@ -8,9 +8,9 @@ from typing import Any
 
 from quorate._api.step import READS_ME, Step
 from quorate._errors import ProtocolError
-from quorate._execution.executor import Call, Report, Result
 from quorate._execution.handlers import Handlers
-from quorate._execution.message_types import MessageType
+from quorate._execution.interface import Call, Report, Result
+from quorate._execution.lies_from_annotations import MessageType
 
 
 class Traitors:

@@ -48,7 +48,7 @@ def _unfreezable(thing: object) -> Unfreezable:
     return Unfreezable(*_explanation(thing))
 
 
-def _explanation(thing: Any) -> tuple[str, str]:
+def _explanation(thing: object) -> tuple[str, str]:
     """Returns what an unfreezable object is in the user's terms, and a sentence of advice."""
     name = type(thing).__name__
     article = "an" if name[0].lower() in "aeio" else "a"
@@ -109,7 +109,7 @@ class _Registry:
 
     def name(
         self,
-        key: Any,
+        key: object,
         shown: str,
         restore: Callable[[Any], Any],
         fields: Sequence[str] = (),
@@ -119,11 +119,12 @@ class _Registry:
         if key not in self.names:
             # Two classes may have one name. What follows the # is not shown in reports.
             name = f"{shown}#{len(self.names)}" if shown in self.restorers else shown
+            assert name not in self.restorers, "an object would be thawed as one of another class"
             self.names[key] = _core.Frozen.of_class(name, fields, members)
             self.restorers[name] = restore
         return self.names[key]
 
-    def restore(self, name: str, content: Any) -> Any:
+    def restore(self, name: str, content: object) -> Any:
         """Rebuilds an object from its thawed content. The codec calls it."""
         return self.restorers[name](content)
 
@@ -139,14 +140,16 @@ class _Registry:
 
         if cls not in self.reducers:
             self.reducers[cls] = self.reducer(thing)
-        return self.reducers[cls](thing)
+        name, content, is_mutable = self.reducers[cls](thing)
+        assert content is not thing, "the codec would take this object apart for ever"
+        return name, content, is_mutable
 
-    def constant(self, thing: Any, shown: str, members: Sequence[str] = ()) -> Reduced:
+    def constant(self, thing: object, shown: str, members: Sequence[str] = ()) -> Reduced:
         """Reduces an object that is restored as itself, such as a class or a member of an enum."""
         key = ("constant", type(thing), thing)
         return self.name(key, shown, lambda _: thing, members=members), None, False
 
-    def reducer(self, example: Any) -> Callable[[Any], Reduced]:
+    def reducer(self, example: object) -> Callable[[Any], Reduced]:
         """Returns the function that reduces the objects of the class of `example`."""
         cls: Any = type(example)
         # The codec itself freezes every float but NaN.
@@ -198,7 +201,7 @@ class _Registry:
             # Its outer variables would be state that no tree holds.
             raise _unfreezable(table)
 
-        def restore(entries: Any) -> Any:
+        def restore(entries: object) -> Any:
             return watched_containers.converted(entries, collections.defaultdict, factory)
 
         return self.name(("defaultdict", key), "defaultdict", restore), _entries(table), True
@@ -260,7 +263,7 @@ def _fields_of(record: Any) -> tuple[Any, ...]:
     return tuple(record)
 
 
-def _dataclass_fields(cls: Any) -> list[str]:
+def _dataclass_fields(cls: object) -> list[str]:
     """Returns the names of the fields of a dataclass, and none for any other class."""
     if not dataclasses.is_dataclass(cls):
         return []
@@ -279,7 +282,7 @@ def slots_of(cls: type) -> list[str]:
     return [name for name, member in members if isinstance(member, types.MemberDescriptorType)]
 
 
-def _attributes(thing: Any, slots: list[str]) -> dict[str, Any]:
+def _attributes(thing: object, slots: list[str]) -> dict[str, Any]:
     """Returns what an instance holds, in its dictionary and in the slots of its class."""
     attributes = Record(getattr(thing, "__dict__", ()))
     for name in slots:
@@ -326,7 +329,7 @@ def _standard_form(cls: Any) -> Form | None:
     return None
 
 
-def _instance_form(example: Any) -> Form:
+def _instance_form(example: object) -> Form:
     """Returns the form of a class of the user, or raises `Unfreezable`."""
     cls: Any = type(example)
     is_dataclass = dataclasses.is_dataclass(cls)
@@ -350,7 +353,7 @@ def _instance_form(example: Any) -> Form:
     fields = _dataclass_fields(cls)
     field_set = set(fields)
 
-    def content(thing: Any) -> Any:
+    def content(thing: object) -> Any:
         # A dataclass is the tuple of its fields, unless it has gained or lost an attribute.
         attributes = _attributes(thing, slots)
         if attributes.keys() == field_set:
@@ -386,7 +389,7 @@ def new_codec(shared: Iterable[Any]) -> _core.Codec:
     )
 
 
-def undeclared_attributes(thing: Any) -> list[str]:
+def undeclared_attributes(thing: object) -> list[str]:
     """Returns the attributes of a dataclass's instance that are none of its fields."""
     cls: Any = type(thing)
     if not hasattr(cls, "__dataclass_fields__"):

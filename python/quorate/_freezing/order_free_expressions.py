@@ -19,7 +19,7 @@ from types import CodeType, FrameType
 from typing import Any
 
 from quorate._source.bytecode import own_instructions
-from quorate._source.files import MissingSource, source_of_file
+from quorate._source.files_and_cells import MissingSource, source_of_file
 
 #: What must hold of the items for a consumer to ignore their order.
 Condition = Callable[[Iterable[Any]], bool]
@@ -173,7 +173,7 @@ def _consumer(
     return source.condition(operand.body), compile(operand, "<string>", "eval")
 
 
-def ignores_order(frame: FrameType, container: Any, items: Iterable[Any]) -> bool:
+def ignores_order(frame: FrameType, container: object, items: Iterable[Any]) -> bool:
     """Returns true if the frame is about to use these items of a container in no order."""
     try:
         tree = source_of_file(frame.f_code.co_filename).tree

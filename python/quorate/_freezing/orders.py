@@ -148,7 +148,9 @@ class Trials(Generic[T]):
 
     def _keep_order(self, positions: Iterable[int]) -> NoReturn:
         """Makes the check start again, with the holders of these dicts keeping their order."""
-        raise Retry(Choices(ordered=frozenset(self.readers[position][0] for position in positions)))
+        holders = frozenset(self.readers[position][0] for position in positions)
+        assert holders - self.orders.codec.ordered, "the next attempt would end here again"
+        raise Retry(Choices(ordered=holders))
 
     def _sample(self, sizes: dict[int, int]) -> Iterator[Arrangement]:
         """Yields the reverse order and some random ones. The verdict then says that it sampled."""
@@ -200,7 +202,9 @@ class Trials(Generic[T]):
             watched._report = report
             return watched
 
-        return self.function(orders.codec.thaw(self.frozen, arrange))
+        thawed = orders.codec.thaw(self.frozen, arrange)
+        assert max(arrangement, default=-1) < next(positions), "each thaw has the same containers"
+        return self.function(thawed)
 
 
 def _arrangements(

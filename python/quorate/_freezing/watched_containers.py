@@ -3,8 +3,8 @@
 States are stored without the order of their sets and dicts. That is sound for a handler which
 never reads that order. So a handler is given watched containers, and if one of them reports, the
 handler is run again in the other orders (`orders.py`). Looking up a key, or testing membership,
-reads no order. Iterating does, unless the result is known to be the same in every order, as that
-of `max(votes)` is.
+reads no order. Iterating does, unless the result is known to be the same in every order, as that of
+`max(votes)` is.
 
 Each instance has a `_report` function, which `orders.py` sets.
 """
@@ -38,7 +38,7 @@ def _watched_set(base: Any) -> Any:
     def inheriting(name: str) -> Callable[..., Any]:
         """Wraps an operation that makes a new set, whose order is as unknown as that of `self`."""
 
-        def method(self: Any, *others: Any) -> Any:
+        def method(self: Any, *others: object) -> Any:
             result = getattr(base, name)(self, *others)
             if result is not NotImplemented:
                 result = type(self)(result)
@@ -89,7 +89,7 @@ def _watched_dict(base: Any) -> Any:
     def reporting(name: str) -> Callable[..., Any]:
         inherited = getattr(base, name)
 
-        def method(self: Any, *arguments: Any) -> Any:
+        def method(self: Any, *arguments: object) -> Any:
             if name not in views or not ignores_order(sys._getframe(1), self, inherited(self)):
                 self._report()
             return inherited(self, *arguments)

@@ -137,11 +137,11 @@ def _is_number(value: Any) -> bool:
     return type(value) in (int, float) and 0 <= value < 1e9
 
 
-def _shown(value: Any) -> str:
+def _shown(value: object) -> str:
     return _core.excerpt(repr(value))
 
 
-def _read_test(table: Any, where: str) -> Test:
+def _read_test(table: object, where: str) -> Test:
     """Reads one `[[test]]`. The keys that are not taken out here are the options of its command."""
     items = table.items() if isinstance(table, dict) else ()
     options = {key.replace("_", "-"): value for key, value in items}

@@ -34,7 +34,7 @@ def _parse_arguments(arguments: list[str]) -> Any:
     class Parser(argparse.ArgumentParser):
         """Prints and fails as the rest of the command does."""
 
-        def print_help(self, file: Any = None) -> None:
+        def print_help(self, file: object = None) -> None:
             _core.print(self.format_help())
 
         def error(self, message: str) -> NoReturn:

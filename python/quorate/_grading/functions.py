@@ -37,20 +37,20 @@ class _IdleInRounds(Rounds):
     def rounds(self) -> int:
         return 1
 
-    def start(self, value: Any) -> None:
+    def start(self, value: object) -> None:
         pass
 
     def send(self, round: int) -> bool | None:
         return None
 
-    def receive(self, round: int, inbox: Any) -> None:
+    def receive(self, round: int, inbox: object) -> None:
         pass
 
 
 class _Idle(Protocol):
     """A solution with messages that does nothing, on which an assignment is tried."""
 
-    def on_input(self, value: Any) -> None:
+    def on_input(self, value: object) -> None:
         pass
 
     def on_message(self, sender: int, message: bool) -> None:

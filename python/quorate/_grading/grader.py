@@ -232,7 +232,7 @@ class Grader:
                 raise Failed(f"inconclusive: some runs did not end\n\n{verdict}\n", None)
         return subject, verdict.json
 
-    def run_without_faults(self, test: Test, inputs: Any) -> tuple[Subject, Any]:
+    def run_without_faults(self, test: Test, inputs: object) -> tuple[Subject, Any]:
         """Makes one run in the size of a test, which must meet the requirements of the basics."""
         kept = ("n", "f", "values", "set")
         options = {key: value for key, value in test.options.items() if key in kept}

@@ -1,8 +1,8 @@
 """The code of a worker: it gives up all that a solution must not have, and then grades one.
 
-It gets its job as JSON on standard input, and answers with messages (`worker_messages.py`). One
-on standard error says whether it is ready. That stream is closed before the solution is loaded.
-Then standard output gets one for each test, so that finished tests count if the process is killed.
+It gets its job as JSON on standard input, and answers with messages (`worker_messages.py`). One on
+standard error says whether it is ready. That stream is closed before the solution is loaded. Then
+standard output gets one for each test, so that finished tests count if the process is killed.
 
 The solution shares this interpreter. The kernel keeps it from the outside (decision 0089), but
 nothing can keep it from the memory of the worker. So the signatures and the search for replaced

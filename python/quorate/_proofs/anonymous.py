@@ -43,7 +43,7 @@ from quorate._proofs.stand_ins import (
     length,
 )
 from quorate._source.bytecode import instructions, own_instructions
-from quorate._source.files import MissingSource, source_of_file
+from quorate._source.files_and_cells import MissingSource, source_of_file
 from quorate._source.places import Place, caller
 
 #: The nodes of an expression that changes nothing, unless it runs a function of the user.
@@ -242,7 +242,7 @@ class _Step:
             self.places[name] = caller()
         return self.attributes[name]
 
-    def write(self, name: str, content: Any) -> None:
+    def write(self, name: str, content: object) -> None:
         """Sets an attribute."""
         self.dialogue.check_outside_loop()
         self.attributes[name] = content
@@ -257,7 +257,7 @@ class _Step:
         self.dialogue.check_outside_loop()
 
         # A property, or a `send` of the user, could count the rounds.
-        def refuse_own_code(called: types.FrameType, event: str, _: Any) -> None:
+        def refuse_own_code(called: types.FrameType, event: str, _: object) -> None:
             if event == "call" and self.machine.is_own(called.f_code.co_filename):
                 why = "calls your own code in a loop over processes; write self.broadcast"
                 self.dialogue.refuse(why, place)
@@ -271,7 +271,7 @@ class _Step:
 
         return one_round()
 
-    def set_timer(self, name: Any, is_running: bool) -> None:
+    def set_timer(self, name: object, is_running: bool) -> None:
         """Starts or stops a timer, which becomes a variable if it is none yet."""
         self.dialogue.check_outside_loop()
         machine = self.machine
@@ -334,12 +334,12 @@ class _Step:
         }
 
 
-def _step(process: Any) -> _Step:
+def _step(process: object) -> _Step:
     step: _Step = object.__getattribute__(process, "_quorate")
     return step
 
 
-def _is_plain_name(name: Any) -> bool:
+def _is_plain_name(name: object) -> bool:
     """Returns true if a name of a timer is equal to another only if their patterns are."""
     if type(name) is tuple:
         return all(map(_is_plain_name, name))
@@ -383,7 +383,7 @@ class _Anonymous(Protocol):
             frame = frame.f_back
         return _step(self).each("Others", frame)
 
-    def send(self, to: Any, message: Any) -> None:
+    def send(self, to: object, message: object) -> None:
         step = _step(self)
         audiences = {SENDER: "Sender", ME: "Itself", EACH: step.audience_of_each}
         if step.audience_of_each:
@@ -395,7 +395,7 @@ class _Anonymous(Protocol):
                 return
         step.dialogue.refuse("sends to a certain process; reply to the sender, or broadcast")
 
-    def broadcast(self, message: Any) -> None:
+    def broadcast(self, message: object) -> None:
         step = _step(self)
         step.dialogue.check_outside_loop()
         step.sends.append(("All", step.machine.patterns.datum(message, "a message")))
@@ -403,20 +403,20 @@ class _Anonymous(Protocol):
     def now(self) -> NoReturn:
         dialogue().refuse("reads its clock, which this proof does not have")
 
-    def set_timer(self, name: Any, ms: Any = None, *, at: Any = None) -> None:
+    def set_timer(self, name: object, ms: object = None, *, at: object = None) -> None:
         if at is not None:
             dialogue().refuse("sets a timer to a deadline, and this proof has no clocks")
         _check_duration(timer_ms(ms))
         _step(self).set_timer(name, True)
 
-    def set_timer_between(self, name: Any, min_ms: Any, max_ms: Any) -> None:
+    def set_timer_between(self, name: object, min_ms: object, max_ms: object) -> None:
         if not (isinstance(min_ms, int) and isinstance(max_ms, int)):
             raise ValueError("a timer runs for whole ms")
         for ms in min_ms, max_ms, max_ms - min_ms:
             _check_duration(ms)
         _step(self).set_timer(name, True)
 
-    def cancel_timer(self, name: Any) -> None:
+    def cancel_timer(self, name: object) -> None:
         _step(self).set_timer(name, False)
 
     def ballot_above(self, ballot: Ballot) -> Ballot:
@@ -436,7 +436,7 @@ class _Anonymous(Protocol):
 
     any_of = choose
 
-    def decide(self, value: Any) -> None:
+    def decide(self, value: object) -> None:
         step = _step(self)
         step.dialogue.check_outside_loop()
         decided = as_value(value)
@@ -449,13 +449,13 @@ def _lazy_subclass(cls: type, names: Iterable[str]) -> type:
     """Returns the subclass whose instances keep these attributes in their step."""
     names = frozenset(names)
 
-    def get(process: Any, name: str) -> Any:
+    def get(process: object, name: str) -> Any:
         if name == "__dict__":
             dialogue().refuse("uses vars(self) or a cached_property; use plain attributes")
         content = _step(process).read(name) if name in names else UNSET
         return object.__getattribute__(process, name) if content is UNSET else content
 
-    def assign(process: Any, name: str, content: Any) -> None:
+    def assign(process: object, name: str, content: object) -> None:
         if name in names:
             _step(process).write(name, content)
         elif isinstance(getattr(cls, name, None), property):
@@ -463,7 +463,7 @@ def _lazy_subclass(cls: type, names: Iterable[str]) -> type:
         else:
             dialogue().refuse(f"sets self.{name} in a way that cannot be followed; assign it")
 
-    def delete(process: Any, name: str) -> None:
+    def delete(process: object, name: str) -> None:
         if name not in names or _step(process).read(name) is UNSET:
             raise AttributeError(name)
         _step(process).write(name, UNSET)
@@ -570,7 +570,7 @@ class Machine:
         self._design.inspection.check_shared("a handler")
         return json.dumps(step.dialogue.interruption or reply)
 
-    def _call_handler(self, process: Any, event: Any) -> None:
+    def _call_handler(self, process: object, event: object) -> None:
         # A handler is looked up in the class, because an attribute may have its name.
         cls: Any = self._class
         members = self._design.members

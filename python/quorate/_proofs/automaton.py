@@ -25,8 +25,8 @@ from quorate._api.threshold import alphabet
 from quorate._api.values import Value
 from quorate._errors import ProtocolError
 from quorate._execution.compiled.executor import CompiledExecutor
-from quorate._execution.executor import Call
 from quorate._execution.handlers import Handlers, Setup
+from quorate._execution.interface import Call
 from quorate._execution.runtime import Runtime
 from quorate._freezing.objects import Record, attributes_of
 

@@ -69,7 +69,7 @@ class _Freezer:
     def _refuse(self, why: str) -> NoReturn:
         dialogue().refuse(f"has {why}".format(self._what), self._place)
 
-    def _note_mutable(self, thing: Any) -> None:
+    def _note_mutable(self, thing: object) -> None:
         if self._seen is None:
             return
         if id(thing) in self._seen:
@@ -161,7 +161,7 @@ def _is_value(kind: type) -> bool:
     return options is not None and options.frozen and has_equality(kind)
 
 
-def _fields_of(record: Any) -> list[str]:
+def _fields_of(record: object) -> list[str]:
     """Returns the names of the attributes of an object, in the order that `vars` shows."""
     kind: type = type(record)
     slots = [name for name in slots_of(kind) if hasattr(record, name)]
@@ -241,7 +241,7 @@ class Patterns:
         self._numbers: dict[Shape, int] = {}
 
     def datum(
-        self, thing: Any, what: str, place: Place | None = None, seen: Seen | None = None
+        self, thing: object, what: str, place: Place | None = None, seen: Seen | None = None
     ) -> Datum:
         """Returns the datum of a message, or of an attribute if the objects `seen` are given.
 

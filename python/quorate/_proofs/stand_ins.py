@@ -71,7 +71,7 @@ class Dialogue:
             self.interruption = reply
         raise Interrupted
 
-    def ask(self, question: Any) -> Any:
+    def ask(self, question: object) -> Any:
         """Returns the content of the next answer, or ends the step with this question."""
         answer = next(self._answers, None)
         if answer is None:
@@ -123,7 +123,7 @@ def _text(terms: dict[str, int], constant: int) -> str:
     return text[1:] if text.startswith("+") else "0" + text
 
 
-def _is_constant(thing: Any) -> bool:
+def _is_constant(thing: object) -> bool:
     """Returns true for a number that can be a part of a formula."""
     return type(thing) in (int, bool, Value) or (type(thing) is float and math.isfinite(thing))
 
@@ -142,7 +142,11 @@ class Number:
     __slots__ = ("_counted", "_is_name", "constant", "is_float", "terms")
 
     def __init__(
-        self, terms: dict[str, Any], constant: Any = 0, is_float: bool = False, counted: Any = None
+        self,
+        terms: dict[str, Any],
+        constant: Any = 0,
+        is_float: bool = False,
+        counted: object = None,
     ) -> None:
         self.terms = {term: Fraction(factor) for term, factor in terms.items() if factor}
         self.constant = Fraction(constant)
@@ -198,7 +202,7 @@ class Number:
         factors = [self.constant, *self.terms.values()]
         return math.lcm(*(factor.denominator for factor in factors))
 
-    def _plus(self, other: Any, sign: int) -> Any:
+    def _plus(self, other: object, sign: int) -> Any:
         if _is_constant(other):
             other = Number({}, other, type(other) is float)
         elif type(other) is not Number:
@@ -222,13 +226,13 @@ class Number:
         terms = {term: own * factor for term, own in self.terms.items()}
         return Number(terms, self.constant * factor, is_float, self._counted)
 
-    def __add__(self, other: Any) -> Any:
+    def __add__(self, other: object) -> Any:
         return self._plus(other, 1)
 
-    def __sub__(self, other: Any) -> Any:
+    def __sub__(self, other: object) -> Any:
         return self._plus(other, -1)
 
-    def __rsub__(self, other: Any) -> Any:
+    def __rsub__(self, other: object) -> Any:
         return (-self)._plus(other, 1)
 
     def __neg__(self) -> Any:
@@ -244,14 +248,14 @@ class Number:
     __radd__ = __add__
     __rmul__ = __mul__
 
-    def __truediv__(self, divisor: Any) -> Any:
+    def __truediv__(self, divisor: object) -> Any:
         if type(divisor) is not int:
             self._refuse()
         if self._is_rounded():
             dialogue().refuse(_IS_ROUNDED)
         return self._times(Fraction(1, divisor), True)
 
-    def __floordiv__(self, divisor: Any) -> Any:
+    def __floordiv__(self, divisor: object) -> Any:
         return math.floor(self / divisor)._times(1, self.is_float)
 
     def __floor__(self) -> Any:
@@ -270,7 +274,7 @@ class Number:
         scale = self._scale()
         return math.floor(Number(self.terms, self.constant + Fraction(scale - 1, scale)))
 
-    def _compare(self, other: Any, sign: int, relation: str) -> Any:
+    def _compare(self, other: object, sign: int, relation: str) -> Any:
         """Returns whether `sign * (self - other)` is ">", ">=" or "==" to zero."""
         difference = self._plus(other, -1)
         if difference is NotImplemented:
@@ -302,16 +306,16 @@ class Number:
             return voters.has("HasAtLeast", math.ceil(rest / -factor))
         return not voters.has("HasAtLeast", math.floor(rest / -factor) + 1)
 
-    def __ge__(self, other: Any) -> Any:
+    def __ge__(self, other: object) -> Any:
         return self._compare(other, 1, ">=")
 
-    def __gt__(self, other: Any) -> Any:
+    def __gt__(self, other: object) -> Any:
         return self._compare(other, 1, ">")
 
-    def __le__(self, other: Any) -> Any:
+    def __le__(self, other: object) -> Any:
         return self._compare(other, -1, ">=")
 
-    def __lt__(self, other: Any) -> Any:
+    def __lt__(self, other: object) -> Any:
         return self._compare(other, -1, ">")
 
     def __eq__(self, other: object) -> Any:
@@ -357,7 +361,7 @@ class _SetType(type):
         """Skips `__init__`, so that this can refuse a handler that calls it to empty a set."""
         return cls.__new__(cls, *members)
 
-    def __instancecheck__(cls, thing: Any) -> bool:
+    def __instancecheck__(cls, thing: object) -> bool:
         return type(thing) is cls or isinstance(thing, builtins.set)
 
 
@@ -371,7 +375,7 @@ class Voters(metaclass=_SetType):
     #: The number of changes in this step.
     version: int
 
-    def __new__(cls, *members: Any) -> Any:
+    def __new__(cls, *members: object) -> Any:
         if members:
             return builtins.set(*members)
         voters = object.__new__(cls)
@@ -379,14 +383,14 @@ class Voters(metaclass=_SetType):
         voters.version = 0
         return voters
 
-    def __class_getitem__(cls, _: Any) -> type:
+    def __class_getitem__(cls, _: object) -> type:
         return cls
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
         return builtins.set
 
-    def _check_sender(self, member: Any) -> None:
+    def _check_sender(self, member: object) -> None:
         dialogue().check_outside_loop()
         if type(member) is Number and member.is_only(SENDER):
             return
@@ -394,7 +398,7 @@ class Voters(metaclass=_SetType):
             dialogue().refuse(f"counts self.me in a set; {_COUNT_OWN_REPLY}")
         dialogue().refuse(f"has something other than the sender in a set; {_USE_A_SET}")
 
-    def add(self, member: Any) -> None:
+    def add(self, member: object) -> None:
         """Adds the sender."""
         self._check_sender(member)
         if self.register is None:
@@ -408,7 +412,7 @@ class Voters(metaclass=_SetType):
         self.register = None
         self.version += 1
 
-    def __contains__(self, member: Any) -> bool:
+    def __contains__(self, member: object) -> bool:
         self._check_sender(member)
         return self.register is not None and dialogue().ask({"HasSender": self.register})
 

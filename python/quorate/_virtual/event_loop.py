@@ -56,7 +56,7 @@ class EventLoop(asyncio.AbstractEventLoop):
         self.numbers = itertools.count(1)
         self._exception_handler: Any = None
 
-    def add_timer(self, handle: asyncio.TimerHandle, delay: Any) -> None:
+    def add_timer(self, handle: asyncio.TimerHandle, delay: object) -> None:
         """Keeps a timer that is due in `delay` seconds. To fire it is to append it to `ready`."""
         raise NotImplementedError
 
@@ -96,7 +96,7 @@ class EventLoop(asyncio.AbstractEventLoop):
     def create_future(self) -> Future:
         return Future(self)
 
-    def create_task(self, coroutine: Any, *, name: str | None = None, **options: Any) -> Task:  # type: ignore[override]
+    def create_task(self, coroutine: object, *, name: str | None = None, **options: object) -> Task:  # type: ignore[override]
         task = Task(coroutine, self, name, **options)
         self.tasks[task] = None
         return task
@@ -114,7 +114,7 @@ class EventLoop(asyncio.AbstractEventLoop):
         if "exception" in context:
             self.errors.append(context["exception"])
 
-    def set_exception_handler(self, handler: Any) -> None:
+    def set_exception_handler(self, handler: object) -> None:
         self._exception_handler = handler
 
     def get_exception_handler(self) -> Any:
@@ -126,7 +126,7 @@ class EventLoop(asyncio.AbstractEventLoop):
     def add_signal_handler(self, *_: Any) -> None:  # type: ignore[override]
         """Does nothing, because no signal ever comes."""
 
-    def remove_signal_handler(self, *_: Any) -> bool:
+    def remove_signal_handler(self, *_: object) -> bool:
         return True
 
     def is_running(self) -> bool:

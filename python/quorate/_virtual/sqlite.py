@@ -37,7 +37,7 @@ def confine(connection: Any, connect: Any, refuse_file: Callable[[], Any]) -> No
     `connect` is the real `sqlite3.connect`.
     """
 
-    def date_function(name: str, *arguments: Any) -> Any:
+    def date_function(name: str, *arguments: object) -> Any:
         # Without a time, or with only the modifier "subsec" in its place, the time is now.
         position = _DATE_FUNCTIONS[name]
         if len(arguments) == position or str(arguments[position]).lower().startswith("subsec"):
@@ -57,7 +57,7 @@ def confine(connection: Any, connect: Any, refuse_file: Callable[[], Any]) -> No
     connection.create_function("random", 0, _random_integer)
     connection.create_function("randomblob", 1, lambda count: os.urandom(max(count, 1)))
 
-    def authorize(action: int, file: str | None, *_: Any) -> int:
+    def authorize(action: int, file: str | None, *_: object) -> int:
         if action == _ATTACH and not is_in_memory(file):
             refuse_file()
         return _OK
@@ -65,7 +65,7 @@ def confine(connection: Any, connect: Any, refuse_file: Callable[[], Any]) -> No
     connection.set_authorizer(authorize)
 
 
-def is_in_memory(file: Any) -> bool:
+def is_in_memory(file: object) -> bool:
     """Returns true if the name of a database is that of no lasting file."""
     return file == "" or ":memory:" in str(file) or "mode=memory" in str(file)
 

@@ -152,10 +152,10 @@ class World:
         """Returns this process's copy of each cached function that it has used."""
         raise NotImplementedError
 
-    def note_database(self, connection: Any) -> None:
+    def note_database(self, connection: object) -> None:
         """Says that code has opened a SQLite database."""
 
-    def forget_coroutine(self, coroutine: Any) -> None:
+    def forget_coroutine(self, coroutine: object) -> None:
         """Says that a coroutine is dropped without ever having been awaited."""
 
     def refuse(self, message: str) -> NoReturn:
@@ -256,7 +256,7 @@ class Time:
         self._factors = factors
         self._constant = constant
 
-    def _need_float(self, *_: Any) -> NoReturn:
+    def _need_float(self, *_: object) -> NoReturn:
         if _here.is_unobserved:
             raise TypeError("this time has no number")
         self._world.need_numbers()
@@ -302,7 +302,7 @@ class Time:
     def __sub__(self, other: Any) -> Any:
         return self + other * -1
 
-    def __rsub__(self, other: Any) -> Any:
+    def __rsub__(self, other: object) -> Any:
         return -self + other
 
     def __truediv__(self, divisor: Any) -> Any:
@@ -326,25 +326,25 @@ class Time:
         ticks = round(-difference._constant / scales.pop() * 1_000_000)
         return self._world.holds(Bound(later[0], earlier[0], ticks if or_zero else ticks - 1))
 
-    def __lt__(self, other: Any) -> bool:
+    def __lt__(self, other: object) -> bool:
         return self._is_negative(self - other, or_zero=False)
 
-    def __le__(self, other: Any) -> bool:
+    def __le__(self, other: object) -> bool:
         return self._is_negative(self - other, or_zero=True)
 
-    def __gt__(self, other: Any) -> bool:
+    def __gt__(self, other: object) -> bool:
         return not self <= other
 
-    def __ge__(self, other: Any) -> bool:
+    def __ge__(self, other: object) -> bool:
         return not self < other
 
-    def __eq__(self, other: Any) -> bool:
+    def __eq__(self, other: object) -> bool:
         return type(other) in (Time, int, float) and self <= other and not self < other
 
     def __bool__(self) -> bool:
         return self != 0
 
-    def __copy__(self, *_: Any) -> Time:
+    def __copy__(self, *_: object) -> Time:
         return self
 
     __deepcopy__ = __copy__
@@ -371,7 +371,7 @@ class Time:
 def _of_number(name: str) -> Callable[..., Any]:
     """Returns a special method of `Time` that is that of its number."""
 
-    def method(*operands: Any) -> Any:
+    def method(*operands: object) -> Any:
         first, *others = [
             float(operand) if type(operand) is Time else operand for operand in operands
         ]
@@ -399,7 +399,7 @@ class _StandIn:
         self.real = real
         self.virtual = virtual
 
-    def __call__(self, *arguments: Any, **keywords: Any) -> Any:
+    def __call__(self, *arguments: object, **keywords: object) -> Any:
         world = running_world()
         if world is None:
             return self.real(*arguments, **keywords)
@@ -429,10 +429,10 @@ class _CachedFunction:
             world.caches()[self] = _empty_copy(self._empty)
         return world.caches()[self]
 
-    def __call__(self, *arguments: Any, **keywords: Any) -> Any:
+    def __call__(self, *arguments: object, **keywords: object) -> Any:
         return self._of_process()(*arguments, **keywords)
 
-    def __get__(self, instance: Any, owner: Any = None) -> Any:
+    def __get__(self, instance: object, owner: object = None) -> Any:
         cached = self._of_process()
         return cached.__get__(instance, owner) if hasattr(cached, "__get__") else cached
 
@@ -440,7 +440,7 @@ class _CachedFunction:
         return getattr(self._of_process(), name)
 
 
-def can_copy_cache(cached: Any) -> bool:
+def can_copy_cache(cached: object) -> bool:
     """Returns true if each process can get its own copy of a function with a cache."""
     try:
         return _empty_copy(cached) is not cached
@@ -448,7 +448,7 @@ def can_copy_cache(cached: Any) -> bool:
         return False
 
 
-def _empty_copy(cached: Any) -> Any:
+def _empty_copy(cached: object) -> Any:
     """Returns a copy of a cached function, with an empty cache. It may be the function itself."""
     if isinstance(cached, functools._lru_cache_wrapper):
         return functools.lru_cache(**cached.cache_parameters())(cached.__wrapped__)
@@ -528,15 +528,15 @@ def _bytes(world: World, count: int) -> bytes:
     return _below(world, 256**count).to_bytes(count, "big")
 
 
-def _strftime(world: World, *arguments: Any) -> Any:
+def _strftime(world: World, *arguments: object) -> Any:
     return _real("strftime")(*arguments, *([time.localtime()] if len(arguments) == 1 else []))
 
 
-def _asctime(world: World, *arguments: Any) -> Any:
+def _asctime(world: World, *arguments: object) -> Any:
     return _real("asctime")(*(arguments or [time.localtime()]))
 
 
-def _connect(world: World, *arguments: Any, **keywords: Any) -> Any:
+def _connect(world: World, *arguments: object, **keywords: object) -> Any:
     connection = _real("connect")(*arguments, **keywords)
     refuse_file = functools.partial(refuse_outside, world, "changes a real file")
     sqlite.confine(connection, _real("connect"), refuse_file)
@@ -544,7 +544,7 @@ def _connect(world: World, *arguments: Any, **keywords: Any) -> Any:
     return connection
 
 
-def _uuid1(world: World, *_: Any, **__: Any) -> uuid.UUID:
+def _uuid1(world: World, *_: object, **__: object) -> uuid.UUID:
     return uuid.UUID(bytes=world.unique_bytes(16), version=1)
 
 
@@ -553,7 +553,7 @@ def _as_completed(_: World, fs: Any, **options: Any) -> Any:
     return _real("as_completed")(list(map(asyncio.ensure_future, fs)), **options)
 
 
-def _register_exit(_: World, function: Any, /, *__: Any, **___: Any) -> Any:
+def _register_exit(_: World, function: object, /, *__: object, **___: object) -> Any:
     """Drops a handler for `atexit`: no process of a check exits, and it would run unconfined."""
     # `weakref.finalize` registers one handler for all its objects, also for those after the check.
     if getattr(function, "__self__", None) is weakref.finalize:
@@ -681,7 +681,7 @@ def _wait(world: World, _: threading.Condition, timeout: float | None = None) ->
     return False
 
 
-def _refusing(real: Any, what: str) -> Callable[..., Any]:
+def _refusing(real: object, what: str) -> Callable[..., Any]:
     return _method(real, lambda world, *_, **__: refuse_outside(world, what))
 
 
@@ -718,7 +718,7 @@ def _methods() -> Iterator[tuple[Any, str, Any]]:
 
     warn = vars(warnings)["_warn_unawaited_coroutine"]
 
-    def forget(coroutine: Any) -> None:
+    def forget(coroutine: object) -> None:
         # Outside of a step, the coroutines of abandoned replays are collected, which is no news.
         if _here.world is not None:
             _here.world.forget_coroutine(coroutine)
@@ -738,7 +738,7 @@ def _datetime_methods() -> dict[str, Any]:
             return real["now"].__get__(None, cls)(tz)
         return cls.fromtimestamp(_wall_number(world), tz)
 
-    def utcnow(cls: Any) -> Any:
+    def utcnow(cls: object) -> Any:
         if running_world() is None:
             return real["utcnow"].__get__(None, cls)()
         return now(cls, datetime.timezone.utc).replace(tzinfo=None)
@@ -797,7 +797,7 @@ def _replace_references(replacements: dict[int, Any], old: list[Any]) -> None:
         ctypes.pythonapi.PyType_Modified(ctypes.py_object(cls))
 
 
-def _fault_of_database(file: Any, caller: types.CodeType) -> str | None:
+def _fault_of_database(file: object, caller: types.CodeType) -> str | None:
     """Returns how a connection to SQLite would reach the outside, if it would."""
     if not sqlite.is_in_memory(file):
         return "changes a real file"
@@ -909,7 +909,7 @@ def escape_names() -> frozenset[str]:
     return frozenset([*_real_readers().values(), *_DATETIME_READERS, *_UNREPLACED_READERS, "hash"])
 
 
-def real_reader(function: Any) -> str | None:
+def real_reader(function: object) -> str | None:
     """Returns the name of a built-in function if it reads the real clock, or real chance."""
     if type(function) is not types.BuiltinFunctionType:
         return None
@@ -940,7 +940,7 @@ def _refuse_hash(frame: types.FrameType) -> None:
         )
 
 
-def catch_escapes(frame: types.FrameType, function: Any) -> None:
+def catch_escapes(frame: types.FrameType, function: object) -> None:
     """Refuses a call of a real clock that no stand-in has replaced. `function` is one in C.
 
     A search takes almost no real time, so code that reads such a clock would never see a deadline

@@ -19,9 +19,9 @@ from quorate._api.step import Step
 from quorate._errors import NeedsReplay, ProtocolError, Unfreezable
 from quorate._execution.compiled.dispatch import invoke
 from quorate._execution.compiled.tasks import Tasks
-from quorate._execution.executor import AttributeUse, Call
 from quorate._execution.footprints import with_uses
 from quorate._execution.handlers import Handlers
+from quorate._execution.interface import AttributeUse, Call
 from quorate._execution.listings import run_traced
 from quorate._freezing.objects import Record
 from quorate._source.places import Place
@@ -40,7 +40,7 @@ def _executed_lines(
     lines: list[Place] = []
     is_reached = False
 
-    def trace(frame: FrameType, event: str, _: Any) -> Any:
+    def trace(frame: FrameType, event: str, _: object) -> Any:
         nonlocal is_reached
         if is_reached or not handlers.design.inspection.is_own(frame.f_code.co_filename):
             return None
@@ -57,7 +57,7 @@ def _executed_lines(
 class _EffectTracer:
     """Finds the lines that change an attribute, cause an effect or make a random choice."""
 
-    def __init__(self, handlers: Handlers, process: Any, step: Step) -> None:
+    def __init__(self, handlers: Handlers, process: object, step: Step) -> None:
         self._handlers = handlers
         self._process = process
         self._step = step
@@ -98,7 +98,7 @@ class _EffectTracer:
         if not (is_jump and self.running):
             self.running = (code.co_filename, frame.f_lineno)
 
-    def trace(self, frame: FrameType, event: str, _: Any) -> Any:
+    def trace(self, frame: FrameType, event: str, _: object) -> Any:
         """The function for `sys.settrace`."""
         if not self._is_own(frame.f_code.co_filename):
             return None
@@ -153,7 +153,7 @@ def uses_of_attributes(handlers: Handlers, call: Call) -> list[AttributeUse]:
     return list(uses)
 
 
-def _error_of(handlers: Handlers, thing: Any) -> Exception | None:
+def _error_of(handlers: Handlers, thing: object) -> Exception | None:
     """Returns why an object cannot be frozen as a state, or `None` if it can."""
     try:
         handlers.codec.freeze(thing, True)
@@ -192,7 +192,7 @@ def unfreezable_state(
     return NeedsReplay(message, _last_mention(handlers, lines, [culprit]))
 
 
-def _aliased(handlers: Handlers, attributes: dict[str, Any], thing: Any) -> str:
+def _aliased(handlers: Handlers, attributes: dict[str, Any], thing: object) -> str:
     """Says which attributes hold a mutable object that occurs twice, or that processes share."""
     holders = []
     for name, value in attributes.items():

@@ -10,8 +10,8 @@ from typing import Any
 from quorate._api.instants import with_answers
 from quorate._api.remote_calls import INCARNATION
 from quorate._execution.compiled.tasks import Tasks
-from quorate._execution.executor import Call
 from quorate._execution.handlers import Handlers
+from quorate._execution.interface import Call
 from quorate._source.places import Place, is_library
 
 

@@ -17,7 +17,9 @@ from quorate._execution.compiled import diagnosis
 from quorate._execution.compiled.joins import Joins
 from quorate._execution.compiled.plain_run import PlainRun
 from quorate._execution.compiled.runner import Runner
-from quorate._execution.executor import (
+from quorate._execution.footprints import with_footprints
+from quorate._execution.handlers import Handlers
+from quorate._execution.interface import (
     AttributeUse,
     Call,
     Executor,
@@ -26,8 +28,6 @@ from quorate._execution.executor import (
     Report,
     Result,
 )
-from quorate._execution.footprints import with_footprints
-from quorate._execution.handlers import Handlers
 from quorate._execution.refusals import nondeterministic
 from quorate._freezing.orders import Different, Trials
 from quorate._source.places import Place

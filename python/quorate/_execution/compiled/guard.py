@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Iterator
-from typing import Any, NoReturn
+from typing import NoReturn
 
 from quorate._api.step import Step
 from quorate._errors import NeedsReplay
@@ -19,7 +19,7 @@ class _Guard(worlds.World):
     def __init__(self, step: Step) -> None:
         self._step = step
 
-    def _need_replay(self, *_: Any) -> NoReturn:
+    def _need_replay(self, *_: object) -> NoReturn:
         self._step.refuse("This uses the clock or chance.", running_place(), NeedsReplay)
 
     seconds = choose = unique_bytes = _need_replay  # type: ignore[assignment]
@@ -29,7 +29,7 @@ class _Guard(worlds.World):
         # Each record of a log has it, which is no reason for a replay.
         return 0 if worlds.is_unobserved() else self._need_replay()
 
-    def note_database(self, connection: Any) -> None:
+    def note_database(self, connection: object) -> None:
         self._step.refuse("This opens a database.", running_place(), NeedsReplay)
 
     def refuse(self, message: str) -> NoReturn:

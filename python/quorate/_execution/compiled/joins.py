@@ -10,7 +10,7 @@ import collections
 from typing import Any
 
 from quorate import _core
-from quorate._execution.executor import Result
+from quorate._execution.interface import Result
 from quorate._execution.runtime import Runtime
 from quorate._freezing.orders import Different
 

@@ -27,14 +27,14 @@ from quorate._errors import ProtocolError
 from quorate._execution.compiled.joins import Joins
 from quorate._execution.compiled.runner import Runner
 from quorate._execution.compiled.tasks import FRAMES, close
-from quorate._execution.executor import Call, Repetition, Result
 from quorate._execution.handlers import Handlers
+from quorate._execution.interface import Call, Repetition, Result
 from quorate._freezing.objects import attributes_of
 from quorate._freezing.orders import Different
 from quorate._source.places import Place
 
 
-def _copy(thing: Any) -> Any:
+def _copy(thing: object) -> Any:
     """Returns a deep copy, as the network or the disk would make one."""
     try:
         return copy.deepcopy(thing)
@@ -50,7 +50,7 @@ class _CopyingStep(Step):
         super().__init__(handlers, call.handler, call.me, call.choices, call.answers)
         self.copies: dict[Frozen, Any] = {}
 
-    def message(self, message: Any, place: Place | None = None, to: int = 0) -> Frozen:
+    def message(self, message: object, place: Place | None = None, to: int = 0) -> Frozen:
         frozen = super().message(message, place, to)
         self.copies[frozen] = _copy(message)
         return frozen
@@ -157,10 +157,12 @@ class PlainRun(Repetition):
             return delivered(call.arguments)
         return self._codec.thaw(call.arguments)
 
-    def _keep(self, step: _CopyingStep, process: Any, result: Result) -> None:
+    def _keep(self, step: _CopyingStep, process: object, result: Result) -> None:
         """Keeps the process, its durable attributes and its messages for later steps."""
         state, effects, _, _ = result
-        self.processes[step.me, state].append(process)
+        kept = self.processes[step.me, state]
+        assert not any(other is process for other in kept), "one object would take two next steps"
+        kept.append(process)
 
         for name, value in attributes_of(self._codec, state).items():
             if name in self._handlers.roles[step.me].first_values or name in DURABLE:

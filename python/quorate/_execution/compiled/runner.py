@@ -16,8 +16,8 @@ from quorate._execution.compiled import diagnosis
 from quorate._execution.compiled.dispatch import invoke
 from quorate._execution.compiled.guard import guarded
 from quorate._execution.compiled.tasks import REPEATED, is_pending, unfreezable_variable
-from quorate._execution.executor import Call, Result
 from quorate._execution.handlers import Handlers
+from quorate._execution.interface import Call, Result
 from quorate._execution.refusals import hidden_mistake
 from quorate._freezing.objects import Record, attributes_of
 
@@ -34,11 +34,11 @@ class Runner:
         #: The inspection does not read the code of packages, which may use the clock or chance.
         self._is_guarded = inspection.uses_packages and may_be_replayed(self._design, inspection)
 
-    def run(self, call: Call, process: Any, arguments: Any, is_plain: bool = False) -> Result:
+    def run(self, call: Call, process: Any, arguments: object, is_plain: bool = False) -> Result:
         """Calls a handler once. If that raises an exception, the state stays as it was.
 
-        A process that `is_plain` lives through a whole run (`plain_run.py`). It
-        is never copied, so it may hold one object twice.
+        A process that `is_plain` lives through a whole run (`plain_run.py`). It is never copied, so
+        it may hold one object twice.
         """
         design = self._design
         step = process._quorate
@@ -47,8 +47,8 @@ class Runner:
 
         # An `except` that hides a typing error makes a design do less, and so look safer. But a
         # broad `except` is a fair way to drop the malformed messages of a traitor.
-        is_design = design.problem.is_own and design.model.faults != "byzantine"
-        is_strict = design.has_tasks or (is_design and not design.is_graded)
+        is_own = design.problem.is_own and design.model.faults != "byzantine"
+        is_strict = design.has_tasks or (is_own and not design.is_graded)
         mistakes: Mistakes | None = {} if is_strict and not is_plain else None
 
         try:

@@ -77,7 +77,7 @@ class _Native:
         self.coroutine = coroutine
         self._awaited = None
 
-    def send(self, value: Any) -> Any:
+    def send(self, value: object) -> Any:
         self._awaited = self.coroutine.send(value)
         return self._awaited
 
@@ -288,7 +288,7 @@ class Tasks:
             return self._take_timer(*arguments)
         return False
 
-    def _take_message(self, sender: Any, message: Any) -> bool:
+    def _take_message(self, sender: object, message: object) -> bool:
         """Handles a `Request` or a `Reply`. Returns false for a message of the user."""
         if type(message) is Request:
             self._serve(sender, message)
@@ -300,17 +300,17 @@ class Tasks:
 
     def _take_action(self, action: str) -> bool:
         """Resumes the task that an action names. Returns false if a user's action should run."""
-        if not action.startswith(_RESUME):
+        name = next((name for name in self.waits if action == _RESUME + name), None)
+        if name is None:
             # A user's action does not begin again while it waits, so it is taken and does nothing.
             return action in self.waits
 
         # If the task is not ready, nothing changes, and so the action counts as disabled.
-        name = action.removeprefix(_RESUME)
         if self._is_ready(name):
             self._go_on(name)
         return True
 
-    def _take_timer(self, timer: Any) -> bool:
+    def _take_timer(self, timer: object) -> bool:
         """Resumes the task that has set a timer. Returns false for a timer of the user."""
         if type(timer) is not str:
             return False
@@ -380,7 +380,7 @@ class Tasks:
                 name = self._free_name("on_input")
             self.waits[name] = Wait("pause", None, request=request)
 
-    def begin(self, name: str, coroutine: Any) -> None:
+    def begin(self, name: str, coroutine: object) -> None:
         """Runs a handler up to its first wait."""
         self._run(self._add(name, coroutine), [], None, None)
 
@@ -398,13 +398,13 @@ class Tasks:
             name = f"{handler} {number}"
         return name
 
-    def _add(self, handler: str, coroutine: Any) -> str:
+    def _add(self, handler: str, coroutine: object) -> str:
         """Makes the stack of a task from a coroutine that has not begun. Returns its name."""
         name = self._free_name(handler)
         self._stacks[name] = self._new_stack(coroutine)
         return name
 
-    def _new_stack(self, coroutine: Any) -> Continuation | _Native:
+    def _new_stack(self, coroutine: object) -> Continuation | _Native:
         """Returns a stack that runs a coroutine which has not begun."""
         if self.step.coroutines is None:
             return Continuation(self._programs, [self._programs.first_frame(coroutine)])
@@ -430,7 +430,7 @@ class Tasks:
         else:
             self._finish(result, None)
 
-    def _finish(self, result: Any, error: BaseException | None) -> None:
+    def _finish(self, result: object, error: BaseException | None) -> None:
         """Ends a task or an atomic method."""
         finish(self._handlers, self.process, self.origin, result, error)
 
@@ -490,7 +490,7 @@ class Tasks:
         self._timed_out = wait if self._is_retry else None
         self._resume(name, None, CancelledError())
 
-    def _resume(self, name: str, value: Any, error: BaseException | None) -> None:
+    def _resume(self, name: str, value: object, error: BaseException | None) -> None:
         """Ends the wait of a task. Its `await` raises `error` if there is one, or gives `value`."""
         wait = self.waits.pop(name)
         if wait.has_timer:
@@ -514,7 +514,9 @@ class Tasks:
         if not self.step.group.has_duplicates:
             self._abandoned.update(wait.open_calls())
 
-    def _run(self, name: str, scopes: list[Scope], value: Any, error: BaseException | None) -> None:
+    def _run(
+        self, name: str, scopes: list[Scope], value: object, error: BaseException | None
+    ) -> None:
         """Runs a task until it ends, or until it comes to an `await` at which it must wait."""
         # Timers are set only once the task waits, which is at the same instant. So a scope that
         # ends at once has no effect, and an action that does nothing else still counts as disabled.

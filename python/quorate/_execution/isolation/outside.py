@@ -230,7 +230,7 @@ class Outside:
         trace_coverage: Any = frame.f_trace
         line = frame.f_lineno
 
-        def trace(frame: FrameType, event: str, argument: Any) -> Any:
+        def trace(frame: FrameType, event: str, argument: object) -> Any:
             nonlocal line
             if event != "opcode":
                 if _take_refused_call():
@@ -240,7 +240,7 @@ class Outside:
 
         frame.f_trace = trace
 
-    def _refuse_buffering(self, stream: Any, frame: FrameType) -> None:
+    def _refuse_buffering(self, stream: object, frame: FrameType) -> None:
         """Refuses a write that is about to begin, if its stream leads to the outside."""
         what = effect_of_writing(stream)
         if what and not is_for_test_tool(frame):
@@ -274,7 +274,7 @@ class Outside:
             caller = caller.f_back
         raise Cancelled
 
-    def _trace_cancelled(self, frame: FrameType, event: str, argument: Any) -> None:
+    def _trace_cancelled(self, frame: FrameType, event: str, argument: object) -> None:
         """Restores the profiler, and ends a loop that has caught `Cancelled` again and again."""
         if self._profile is None:
             return

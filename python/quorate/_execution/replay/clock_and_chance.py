@@ -16,7 +16,7 @@ from quorate._api.instants import reading_of, suspend
 from quorate._api.step import Step, TimerStart
 from quorate._errors import NeedsNumbers, ProtocolError
 from quorate._execution.handlers import Handlers
-from quorate._execution.replay.bounds import BoundMet, Bounds, Counts
+from quorate._execution.replay.iteration_bounds import BoundMet, Bounds, Counts
 from quorate._execution.replay.transactions import Transactions
 from quorate._execution.stacks import running_place
 from quorate._source.places import shown
@@ -40,6 +40,7 @@ def read_engine_clock(step: Step) -> int:
     """Returns the ticks that the engines give for the event of a step, or else suspends it."""
     # `Step.read_clock` would name the running line, and an event has none.
     draw = ("now the event loop", 0, 0)
+    step.readings += 1
     if not step.choices:
         suspend(step, draw)
     return reading_of(step.draw(*draw))._quorate_key[1]
@@ -302,7 +303,7 @@ class Surroundings(worlds.World):
     def caches(self) -> dict[Any, Any]:
         return self._caches
 
-    def note_database(self, connection: Any) -> None:
+    def note_database(self, connection: object) -> None:
         self._runtime.roles_with_sqlite.add(self._role)
         self.transactions.connections.append(connection)
 

@@ -43,13 +43,13 @@ from quorate._api.step import READS_ME, Draw, Step
 from quorate._design.coverage import Mistakes
 from quorate._design.design import Design
 from quorate._errors import Cancelled, ProtocolError, Unfreezable
-from quorate._execution.executor import AttributeUse, Call, Executor, Repetition, Report, Result
 from quorate._execution.handlers import Handlers
+from quorate._execution.interface import AttributeUse, Call, Executor, Repetition, Report, Result
 from quorate._execution.isolation.module_state import one_at_a_time
 from quorate._execution.listings import run_traced
 from quorate._execution.refusals import hidden_mistake, nondeterministic
-from quorate._execution.replay.bounds import BoundMet
 from quorate._execution.replay.clock_and_chance import Numbers, read_engine_clock
+from quorate._execution.replay.iteration_bounds import BoundMet
 from quorate._execution.replay.live_process import (
     CALLBACKS_MAX,
     GO_ON,
@@ -318,7 +318,7 @@ class ReplayExecutor(Executor):
             return None
         return self._histories.by_name[self._codec.thaw(name)]
 
-    def _hidden_attribute(self, state: _core.Frozen, name: str, default: Any) -> Any:
+    def _hidden_attribute(self, state: _core.Frozen, name: str, default: object) -> Any:
         frozen = attributes_of(self._codec, state).get(name)
         return default if frozen is None else self._codec.thaw(frozen)
 
@@ -363,6 +363,7 @@ class ReplayExecutor(Executor):
         if history is None:
             return self._new_live(call)
         kept = self._histories.take(history) if may_use_kept else None
+        assert kept is None or len(kept.marks) == history.callbacks, "a kept process has not run"
         return kept or self.replay(history)
 
     def replay(self, history: History) -> Live:
@@ -770,7 +771,7 @@ class _LineTracer:
             self.note(self.running)
         self._last_snapshot = snapshot
 
-    def trace(self, frame: FrameType, event: str, _: Any) -> Any:
+    def trace(self, frame: FrameType, event: str, _: object) -> Any:
         """The function for `sys.settrace`."""
         file = frame.f_code.co_filename
         if is_of_python(file) or file.startswith("<") or not self._is_shown(file):

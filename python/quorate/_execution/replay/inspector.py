@@ -126,7 +126,7 @@ class Inspector(worlds.World):
                     raise self._refusal
             modules.check()
 
-    def _follow(self, frame: types.FrameType, event: str, argument: Any) -> None:
+    def _follow(self, frame: types.FrameType, event: str, argument: object) -> None:
         """Enters the process of each object whose method runs, and notes what code may read."""
         if event == "call":
             owner = self._owner(_receiver(frame)) if self._owners else None
@@ -151,7 +151,7 @@ class Inspector(worlds.World):
             if owner:
                 self._enter(owner)
 
-    def _owner(self, thing: Any) -> Live | None:
+    def _owner(self, thing: object) -> Live | None:
         return self._owners[id(thing)][0] if id(thing) in self._owners else None
 
     def seconds(self, start: int) -> Any:
@@ -180,7 +180,7 @@ class Inspector(worlds.World):
     def caches(self) -> dict[Any, Any]:
         return self._latest.world.caches() if self._latest else self._caches
 
-    def _refuse_chance(self, *_: Any) -> NoReturn:
+    def _refuse_chance(self, *_: object) -> NoReturn:
         self.refuse(f"{self._predicate} may only read, not send or choose.")
 
     choose = unique_bytes = _refuse_chance  # type: ignore[assignment]

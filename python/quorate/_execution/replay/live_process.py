@@ -39,14 +39,14 @@ from quorate._api.roles import SERVED
 from quorate._api.step import READS_ME, Step
 from quorate._api.waits import Awaitable, ServiceCall, running
 from quorate._errors import BUGS, Cancelled, ProtocolError
-from quorate._execution.executor import Call
 from quorate._execution.handlers import Handlers
+from quorate._execution.interface import Call
 from quorate._execution.isolation.module_state import Changes
-from quorate._execution.replay import set_loops
-from quorate._execution.replay.bounds import Bounds
+from quorate._execution.replay import set_iteration
 from quorate._execution.replay.clock_and_chance import Numbers, Surroundings
-from quorate._execution.replay.loop_timers import Timers
-from quorate._execution.replay.loop_waits import Resumable, Waits
+from quorate._execution.replay.event_loop_timers import Timers
+from quorate._execution.replay.event_loop_waits import Resumable, Waits
+from quorate._execution.replay.iteration_bounds import Bounds
 from quorate._execution.services import finish, method_of
 from quorate._execution.stacks import free_name, running_place, waiting_place
 from quorate._source.places import Place, head
@@ -158,7 +158,7 @@ class _Loop(EventLoop):
     def remove_timer(self, handle: asyncio.TimerHandle) -> None:
         self._timers.remove(handle)
 
-    def create_task(self, coroutine: Any, *, name: str | None = None, **options: Any) -> Task:  # type: ignore[override]
+    def create_task(self, coroutine: object, *, name: str | None = None, **options: object) -> Task:  # type: ignore[override]
         task = super().create_task(coroutine, name=name, **options)
         # It works on the same request as the code that has made it.
         if _request.get() is not None:
@@ -167,7 +167,7 @@ class _Loop(EventLoop):
             self.private_tasks.add(task)
         return task
 
-    def _refuse_control(self, *_: Any, **__: Any) -> NoReturn:
+    def _refuse_control(self, *_: object, **__: object) -> NoReturn:
         self.world.refuse(
             "The check runs the event loop, so code cannot start, stop or configure it. Await the "
             "coroutine that your program gives to asyncio.run."
@@ -437,7 +437,7 @@ class Live:
                 prompt.append(name)
         return self._timers.publish(self.is_idle() or self.is_spinning, prompt)
 
-    def _add_polled(self, callback: Callable[..., Any], *arguments: Any) -> None:
+    def _add_polled(self, callback: Callable[..., Any], *arguments: object) -> None:
         """Polls a callback, in a context that has only what the user has set before the check."""
         context = contextvars.Context()
         for variable, value in self._handlers.design.inspection.context_values.items():
@@ -525,7 +525,7 @@ class Live:
             maker = factory.__init__ if inspect.isclass(factory) else factory
             self.step.refuse(fault, head(maker or self._role.cls.start))
 
-    def _start_task(self, name: str, result: Any, is_action: bool = False) -> bool:
+    def _start_task(self, name: str, result: object, is_action: bool = False) -> bool:
         """Starts a task if a handler has returned something to await. Returns true if it has."""
         if not inspect.isawaitable(result):
             return False
@@ -609,8 +609,8 @@ class Live:
         effect_count = len(self.step.effects)
         ready_count = len(loop.ready)
         loop.run_callback()
-        if is_step and (place := set_loops.loop_over_set(task)):
-            self.step.refuse(set_loops.REFUSAL, place)
+        if is_step and (place := set_iteration.loop_over_set(task)):
+            self.step.refuse(set_iteration.REFUSAL, place)
         if is_foreign is None:
             self.marks[-1] = self.marks[-1]._replace(is_foreign=len(loop.ready) >= ready_count)
             self._note_gathered(callback)
@@ -650,7 +650,7 @@ class Live:
             return False
         return None if module.startswith("asyncio.") and name.startswith("_") else True
 
-    def _note_gathered(self, callback: Any) -> None:
+    def _note_gathered(self, callback: object) -> None:
         """Notes the exception that `gather` or `shield` has passed on, which nobody may await."""
         if inspect.isfunction(callback) and "outer" in callback.__code__.co_freevars:
             outer = inspect.getclosurevars(callback).nonlocals["outer"]

@@ -99,13 +99,13 @@ class RedisView:
                 return 0
             return LaterClock(has_expired, self._refuse, most_ticks=most_seconds * TICKS).passed()
 
-        def time_left(per_second: int, reply: Any, **_: Any) -> Any:
+        def time_left(per_second: int, reply: Any, **_: object) -> Any:
             if isinstance(reply, list):
                 return [time_left(per_second, part) for part in reply]
             # A negative reply says that the key is missing, or that it never expires.
             return reply - passed_seconds(reply / per_second) * per_second if reply > 0 else reply
 
-        def pending(reply: Any, **options: Any) -> Any:
+        def pending(reply: object, **options: object) -> Any:
             entries = parse_pending(reply, **options)
             if entries and isinstance(entries, list):
                 passed = passed_seconds()
@@ -141,7 +141,7 @@ class RedisView:
             del client.execute_command, client.pipeline
             return client.execute_command(*words, **keywords)
 
-        def refuse(*_: Any, **__: Any) -> NoReturn:
+        def refuse(*_: object, **__: object) -> NoReturn:
             self._refuse(_OTHER_DATABASE.format(own=own, other=others[0]))
 
         client.execute_command, client.pipeline = execute_command, refuse

@@ -15,8 +15,8 @@ from typing import Any, NamedTuple
 from quorate import _core
 from quorate._api.step import Step
 from quorate._errors import Cancelled, Unfreezable
-from quorate._execution.executor import Call
 from quorate._execution.handlers import Handlers
+from quorate._execution.interface import Call
 from quorate._execution.replay.clock_and_chance import Numbers
 from quorate._execution.replay.live_process import Live
 

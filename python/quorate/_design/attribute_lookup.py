@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from quorate._api.classes import Protocol
 from quorate._api.roles import written
 from quorate._errors import ProtocolError
-from quorate._source.class_statements import line_of_attribute
+from quorate._source.attribute_lines import line_of_attribute
 
 
 class Settings(NamedTuple):

@@ -97,7 +97,7 @@ class MessageType:
             message = f"An annotation of {annotated.__name__} cannot be evaluated: {error}."
             raise ProtocolError(message, self.place) from None
 
-    def _fields(self, cls: Any) -> dict[str, Any] | None:
+    def _fields(self, cls: object) -> dict[str, Any] | None:
         """Returns the types of the fields of a dataclass or a named tuple, and else `None`."""
         if not isinstance(cls, type):
             return None
@@ -111,7 +111,7 @@ class MessageType:
         hints = self._hints(cls)
         return {name: hints.get(name, Any) for name in names}
 
-    def lies(self, traitors: Iterable[Process], received: Any) -> list[Any]:
+    def lies(self, traitors: Iterable[Process], received: object) -> list[Any]:
         """Returns every message of the type that traitors can make of what they have received."""
         self.traitors = sorted(traitors)
         self.chains = [part for part in self.codec.walk(received) if isinstance(part, Signed)]
@@ -130,13 +130,13 @@ class MessageType:
         self._limit(math.prod(map(len, options)), where)
         return itertools.product(*options)
 
-    def _all(self, annotation: Any, where: str, depth: int) -> list[Any]:
+    def _all(self, annotation: object, where: str, depth: int) -> list[Any]:
         """Returns every value of a type, or refuses it. `where` names its place in an error."""
         if depth > 20:
             message = f"A traitor cannot try every value of {where}, whose type contains itself."
             raise ProtocolError(f"{message} Use a flat type.{self.or_lies}", self.place)
 
-        def inner(part: Any, where: str = where) -> list[Any]:
+        def inner(part: object, where: str = where) -> list[Any]:
             return self._all(part, where, depth + 1)
 
         kind, arguments = _parts(annotation)
@@ -174,7 +174,7 @@ class MessageType:
         options = [inner(part, f"{kind.__name__}.{name}") for name, part in fields.items()]
         return [_record(kind, fields, chosen) for chosen in self._product(options, where)]
 
-    def _unlistable(self, kind: Any, where: str) -> ProtocolError:
+    def _unlistable(self, kind: object, where: str) -> ProtocolError:
         """Returns the error for a type with infinitely many values, or with unknown ones."""
         name = getattr(kind, "__name__", str(kind))
         if name == "int":
@@ -199,7 +199,7 @@ class MessageType:
         self._limit(sum(math.factorial(len(table)) for table in tables), where)
         return [dict(order) for table in tables for order in itertools.permutations(table)]
 
-    def _chains(self, annotation: Any, bodies: list[Any], where: str) -> list[Signed[Any]]:
+    def _chains(self, annotation: object, bodies: list[Any], where: str) -> list[Signed[Any]]:
         """Returns the chains that traitors can make, with bodies of the type `annotation`.
 
         Each begins with a prefix of a chain that they have seen, or with any of the `bodies`. They
@@ -224,14 +224,14 @@ class MessageType:
                     chains[self.codec.freeze(chain)] = chain
         return list(chains.values())
 
-    def check_attributes(self, message: Any) -> None:
+    def check_attributes(self, message: object) -> None:
         """Refuses a message of a correct process that holds more than a lie of its type would."""
         for part in self.codec.walk(message):
             for name in undeclared_attributes(part):
                 text = f"{type(part).__name__}.{name} is not a field, so lies would lack it."
                 raise ProtocolError(f"{text} Declare it as a field, or as a property.", self.place)
 
-    def check_sent(self, message: Any) -> None:
+    def check_sent(self, message: object) -> None:
         """Refuses a message of a correct process that no traitor would try."""
         if not self._has(self.annotation, message):
             raise ProtocolError(
@@ -240,7 +240,7 @@ class MessageType:
                 self.place,
             )
 
-    def _has(self, annotation: Any, value: Any) -> bool:
+    def _has(self, annotation: object, value: Any) -> bool:
         """Returns true if a value equals one that `_all` lists, whoever has signed it."""
         kind, arguments = _parts(annotation)
 

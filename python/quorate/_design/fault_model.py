@@ -14,9 +14,9 @@ from quorate._analysis.inspection import own_uses
 from quorate._api.classes import Rounds
 from quorate._api.instants import TIMER_MS_MAX, Clocks, ticks_of
 from quorate._api.roles import Parameter, written
-from quorate._design.settings import Settings
+from quorate._design.attribute_lookup import Settings
 from quorate._errors import ProtocolError
-from quorate._source.class_statements import line_of_attribute
+from quorate._source.attribute_lines import line_of_attribute
 
 _FAULTS = ("none", "crash", "omission", "general-omission", "byzantine")
 

@@ -67,7 +67,7 @@ def _words_in(code: types.CodeType) -> list[str]:
     return words
 
 
-def _alternatives(value: Any, words: list[str]) -> list[Any]:
+def _alternatives(value: object, words: list[str]) -> list[Any]:
     """Returns values that a handler might put in the place of `value`, or else a foreign object.
 
     `words` are the strings with which the predicate may compare it.
@@ -216,7 +216,7 @@ class Evaluator:
             raise Retry(Choices(reads=frozenset((self.predicate.name, name) for name in missed)))
 
     def _truth_with_answers(
-        self, handlers: Handlers, who: int | None, answers: Sequence[Answer], view: Any
+        self, handlers: Handlers, who: int | None, answers: Sequence[Answer], view: object
     ) -> tuple[Truth, int]:
         """Does what `_truth` does, in a class with clocks. It may raise `Suspended`."""
         step = Step(handlers, self._method, who or 0, (), answers)
@@ -269,7 +269,7 @@ class Evaluator:
             # These states are made up, so what it has read in them must not widen its view.
             self._missed.clear()
 
-    def _truth(self, handlers: Handlers, who: int | None, view: Any) -> tuple[Truth, int]:
+    def _truth(self, handlers: Handlers, who: int | None, view: object) -> tuple[Truth, int]:
         """Calls the predicate once, on a thawed view. Returns its truth and its points."""
 
         def evaluate(inspector: Inspector | None) -> tuple[Truth, int]:

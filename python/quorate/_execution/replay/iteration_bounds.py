@@ -15,9 +15,9 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from quorate._api.remote_calls import Request
-from quorate._execution.executor import Call
+from quorate._execution.interface import Call
 from quorate._execution.stacks import running_frames
-from quorate._source.files import MissingSource, source_of_file
+from quorate._source.files_and_cells import MissingSource, source_of_file
 from quorate._source.places import Place, shown
 
 #: What is repeated outside a `while` loop may happen so many times as often as one in it.
@@ -103,7 +103,7 @@ class Counts:
         if self.beyond is not None:
             self.beyond = self.beyond._replace(unawaited=exception)
 
-    def _count(self, what: Any, most: int, noun: str, rest: Callable[[], str]) -> None:
+    def _count(self, what: object, most: int, noun: str, rest: Callable[[], str]) -> None:
         """Counts one more of something, of which a search admits `most`."""
         self._counts[what] += 1
         if self._counts[what] > most:

@@ -103,7 +103,7 @@ def is_generated(function: types.FunctionType) -> bool:
     return is_nested and code.co_name.startswith("__") and outer.startswith("__create_fn__")
 
 
-def _is_same(loaded: Any, compiled: Any) -> bool:
+def _is_same(loaded: object, compiled: object) -> bool:
     """Returns true if two code objects, or two of their constants, mean the same."""
     if not (isinstance(loaded, types.CodeType) and isinstance(compiled, types.CodeType)):
         if type(loaded) is not type(compiled):
@@ -267,7 +267,7 @@ class _ImportLog:
             if isinstance(spec, ModuleSpec) and self._keep(spec):
                 self._earlier[str(spec.origin)] = spec
 
-    def find_spec(self, name: str, path: Sequence[str] | None, target: Any = None) -> None:
+    def find_spec(self, name: str, path: Sequence[str] | None, target: object = None) -> None:
         """Python calls it before each import and each reload."""
         if name.partition(".")[0] in sys.stdlib_module_names:
             return
@@ -406,6 +406,7 @@ def source_of_file(file: str) -> Source:
     source = _read[file]
     if isinstance(source, str):
         raise MissingSource(source)
+    assert source.file == file, "two files with one text do not share a source"
     return source
 
 

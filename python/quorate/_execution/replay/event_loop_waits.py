@@ -18,7 +18,7 @@ from quorate._api.remote_calls import Reply, Request
 from quorate._api.waits import Awaitable
 from quorate._errors import ProtocolError
 from quorate._execution.replay.clock_and_chance import Surroundings
-from quorate._execution.replay.loop_timers import Timers
+from quorate._execution.replay.event_loop_timers import Timers
 from quorate._execution.stacks import free_name, running_frames, running_place
 from quorate._source.places import Place
 
@@ -58,7 +58,7 @@ def _skips_decoding(awaitable: Awaitable) -> bool:
     return bool(getattr(pool, "connection_kwargs", {}).get("decode_responses"))
 
 
-def _has_bytes(reply: Any) -> bool:
+def _has_bytes(reply: object) -> bool:
     if isinstance(reply, list | tuple | set | dict):
         return any(map(_has_bytes, reply.items() if isinstance(reply, dict) else reply))
     return isinstance(reply, bytes)
