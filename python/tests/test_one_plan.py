@@ -895,7 +895,7 @@ class Perm(enum.IntFlag):
 class Vote(enum.IntEnum):
     NO, YES = 0, 1
 
-class Decision(str, enum.Enum):
+class Decision(enum.Enum):
     STOP = "abort"
 
 @dataclass(frozen=True)
@@ -937,6 +937,8 @@ class Node(q.Protocol, n=1, f=0):
         ("[]", "[Vote.YES]", "x has abort", "inconclusive"),
         ("[]", "[Decision.STOP]", "x has abort", "inconclusive"),
         ("''", "f'v{value}'", "x has abort", "inconclusive"),
+        ("''", "f'lock:{self.me:d}'", "x has p0", "inconclusive"),
+        ("None", "Decimal('1.50')", "x = '1.50'", "inconclusive"),
         ("q.Ballot()", "q.Ballot()", "x has p0", "inconclusive"),
         ("q.Ballot()", "self.ballot_above(self.x)", "x != none", "violated"),
         ("q.Ballot()", "self.epoch_above(self.x)", "x = 1", "violated"),

@@ -15,7 +15,7 @@
 
 use std::cmp::Ordering;
 
-use quorate_kernel::{Node, Process, Term};
+use quorate_kernel::{Node, Process, Term, Value};
 
 use super::literal::{Literal, Syntax, find_variant, in_field_order};
 use super::typed::{Vocabulary, read_bool};
@@ -135,6 +135,11 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
         (Syntax::Quoted(_), Term::Node(node)) if !node.members.is_empty() => Match::Unclear,
         (Syntax::Quoted(name), Term::Value(value)) => {
             (words.named_value(name) == Some(*value)).into()
+        }
+        // A `Decimal`, a `UUID` and bytes are written with a text.
+        (Syntax::Quoted(text), Term::Node(Node { fields, .. })) => {
+            let has_text = fields.iter().any(|(_, field)| *field == Term::Text(text[..].into()));
+            Match::from(has_text).min(Match::Unclear)
         }
         (Syntax::Quoted(_), _) => Match::No,
 
@@ -285,7 +290,7 @@ fn is_of_built_in_class(content: &Term, word: &str) -> bool {
 }
 
 /// Returns whether `content` has the value or process `wanted`, which the user calls `name`.
-pub(super) fn has(content: &Term, wanted: &Term, name: &str, words: &Vocabulary) -> Match {
+pub(super) fn has(content: &Term, wanted: &Term, name: &str) -> Match {
     // The lowest ballot has no proposer, although it is stored with p0.
     let is_lowest = |term: &Term| ballot_parts(term).is_some_and(|(round, _)| round == 0);
     if *wanted == Term::Process(Process(0)) && content.any(&is_lowest) {
@@ -299,17 +304,17 @@ pub(super) fn has(content: &Term, wanted: &Term, name: &str, words: &Vocabulary)
     }
 
     // Python loses the type of a value in arithmetic, and formats it as its number.
-    let formatted = if let Term::Value(value) = wanted { value.0.to_string() } else { name.into() };
+    let formatted = match wanted {
+        Term::Value(Value(number)) | Term::Process(Process(number)) => number.to_string(),
+        _ => name.into(),
+    };
     let may_be_meant = |term: &Term| match term {
         Term::Text(text) => {
             let mut parts = text.split(|letter: char| !letter.is_alphanumeric());
             is_text(term) || text.contains(&formatted) || parts.any(|part| part == name)
         }
-        Term::Node(Node { name: member, members: members @ [_, ..], .. }) => {
-            let (class, _) = enum_of(members);
-            let is_data = words.is_subclass(class, "int") || words.is_subclass(class, "str");
-            is_data || member.eq_ignore_ascii_case(name)
-        }
+        // A term has the name of a member of an `Enum`, and not the data that it stands for.
+        Term::Node(Node { members: [_, ..], .. }) => true,
         _ => compare(term, wanted) == Some(Ordering::Equal),
     };
     Match::from(content.any(&may_be_meant) || has_hidden_object(content)).min(Match::Unclear)

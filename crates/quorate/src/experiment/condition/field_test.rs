@@ -205,9 +205,7 @@ impl FieldTest {
             (Test::Compares(..), Term::Value(_)) if !words.are_values_numbers() => Match::Unclear,
             (Test::Compares(orders, bound), part) => dynamic::compare(part, bound)
                 .map_or(Match::Unclear, |order| orders.contains(&order).into()),
-            (Test::Has(wanted, name), part) if self.is_dynamic => {
-                dynamic::has(part, wanted, name, words)
-            }
+            (Test::Has(wanted, name), part) if self.is_dynamic => dynamic::has(part, wanted, name),
             (Test::Has(wanted, _), part) => part.any(&|term| term == wanted).into(),
         })
     }

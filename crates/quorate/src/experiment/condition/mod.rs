@@ -125,8 +125,7 @@ impl Condition {
         let mut words = Vocabulary { n, values: values.to_vec(), classes: Vec::new() };
         if let Some(Subclasses(subclasses)) = &protocol.subclasses {
             let named = name.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-            let named =
-                BTreeSet::from_iter(named.filter(|word| !word.is_empty()).chain(["int", "str"]));
+            let named = BTreeSet::from_iter(named.filter(|word| !word.is_empty()));
             words.classes.extend(named.into_iter().map(|word| (word.into(), subclasses(word))));
         }
 

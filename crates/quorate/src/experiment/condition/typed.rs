@@ -21,8 +21,7 @@ pub(super) struct Vocabulary {
     pub(super) n: u16,
     /// The name of each value.
     pub(super) values: Vec<String>,
-    /// For `int`, `str` and each word of a condition, the classes of that name and all derived from
-    /// those.
+    /// For each word of a condition, the classes of that name and all derived from those.
     pub(super) classes: Vec<(String, Vec<String>)>,
 }
 
