@@ -16,6 +16,9 @@ True
 ['agreement']
 """
 
+import importlib
+from typing import TYPE_CHECKING
+
 from quorate import services
 from quorate._api.ballots import Ballot
 from quorate._api.classes import Inbox, Protocol, Rounds, Service, durable
@@ -44,8 +47,23 @@ from quorate._errors import (
     QuestionError,
     UnfinishedError,
 )
-from quorate._grading.functions import grade, homework_tests
-from quorate._grading.grades import Grade, TestResult
+
+if TYPE_CHECKING:
+    from quorate._grading.functions import grade, homework_tests
+    from quorate._grading.grades import Grade, TestResult
+else:
+
+    def __getattr__(name: str) -> object:
+        """Imports the grader on first use, because that takes a twentieth of a small check."""
+        if name in ("grade", "homework_tests"):
+            return getattr(importlib.import_module("quorate._grading.functions"), name)
+        if name in ("Grade", "TestResult"):
+            return getattr(importlib.import_module("quorate._grading.grades"), name)
+        raise AttributeError(f"module 'quorate' has no attribute {name!r}")
+
+    def __dir__() -> list[str]:
+        return __all__
+
 
 __all__ = [
     "ABORT",

@@ -18,7 +18,6 @@ from quorate import _core
 from quorate._check.loading import load
 from quorate._check.subject import Subject
 from quorate._errors import UnfinishedError, exit_code_and_text
-from quorate._grading import command
 
 # The CPU time in which a file must be loaded, with all that it imports.
 LOADING_SECONDS = 10.0
@@ -72,10 +71,12 @@ def _load(reference: str, name: str, arguments: list[str]) -> Subject:
 def _run(arguments: list[str]) -> int:
     """Passes the arguments to the grader or to the program in Rust, and returns its exit code."""
     # The help of the package's grader also covers links.
-    if arguments[:2] in (["help", "grade"], ["grade", "--help"], ["grade", "-h"]):
-        return command.main(["--help"])
-    if arguments[:1] == ["grade"] and _core.is_homework_in_python(arguments[1:]):
-        return command.main(arguments[1:])
+    is_help = arguments[:2] in (["help", "grade"], ["grade", "--help"], ["grade", "-h"])
+    if is_help or arguments[:1] == ["grade"] and _core.is_homework_in_python(arguments[1:]):
+        # No other command should wait for this import.
+        from quorate._grading import command
+
+        return command.main(["--help"] if is_help else arguments[1:])
 
     _prepare_for_rust()
     load_subject = functools.partial(_load, arguments=arguments)

@@ -3,6 +3,7 @@
 use pyo3::prelude::*;
 use quorate_terminal::command_error::CommandError;
 use quorate_test::PendingHistory;
+use serde_json::value::RawValue;
 
 use crate::failure::exception;
 
@@ -20,9 +21,12 @@ impl History {
         Ok(Self(Some(PendingHistory::new(options).map_err(exception)?)))
     }
 
-    /// Adds lines. Returns false if a limit has been reached, so that no more are needed.
-    fn add(&mut self, lines: &str) -> bool {
-        self.0.as_mut().expect("a history is judged last").add(lines)
+    /// Adds an array of events, each as a line. Returns false if a limit has been reached, so that
+    /// no more are needed.
+    fn add(&mut self, events: &str) -> bool {
+        let events: Vec<&RawValue> = serde_json::from_str(events).expect("`json.dumps` wrote it");
+        let lines = String::from_iter(events.into_iter().flat_map(|event| [event.get(), "\n"]));
+        self.0.as_mut().expect("a history is judged last").add(&lines)
     }
 
     /// Returns the report as text, JSON and SVG.

@@ -148,6 +148,11 @@ def test_its_lines_are_those_with_an_effect(process):
     assert [source[line - first].strip() for _, line in places] == ["self.seen.append(message)"]
 
 
+def test_the_lines_of_a_step_that_ends_a_task_are_the_users(process):
+    places = process.executor.lines(process.call("on_message", *process.request()))
+    assert {file for file, _ in places} == {__file__}
+
+
 def test_its_points_tell_the_branches_apart(process):
     calls = [process.call("on_message", q.Process(1), text) for text in ("hello", "toss")]
     plain, tossing = (process.executor.step(call).points for call in calls)

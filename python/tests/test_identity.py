@@ -84,3 +84,11 @@ def test_a_refusal_from_within_the_search_is_public_too():
         with pytest.raises(q.ProtocolError) as refusal:
             ask(Aliasing)
         assert refusal.type is q.ProtocolError
+
+
+def test_without_its_source_the_refusal_says_so():
+    condition = f"assert all({APART} for a in processes for b in processes if a is not b)"
+    names = {"q": q, "__name__": "typed"}
+    exec(DESIGN.format(condition=condition, leads="True"), names)
+    with pytest.raises(q.ProtocolError, match="the source of invariant_one_leader is missing"):
+        q.check(names["Election"])

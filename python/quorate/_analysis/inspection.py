@@ -738,18 +738,22 @@ class Inspection:
         if isinstance(loaded, _UNIQUE_TYPES) or function.__name__.startswith("__"):
             return
 
+        message = "A state is copied between steps, so `is` cannot tell its parts apart."
+        advice = "Write == or !=."
         if PREDICATE.fullmatch(function.__name__):
-            # Without its source, nothing shows what a predicate compares.
-            with contextlib.suppress(MissingSource):
+            try:
                 definition = definition_of(function)
+            except MissingSource as missing:
+                gap = f"the source of {function.__name__} is missing"
+                advice = f"It may compare processes, but {gap}, so nothing shows that. {missing}"
+            else:
                 lists = self._process_lists
                 if definition and place[1] in lines_that_compare_processes(definition, lists):
                     return
 
         self.uses_identity = True
         if not self._allows_any_code:
-            message = "A state is copied between steps, so `is` cannot tell its parts apart."
-            raise NeedsReplay(f"{message} Write == or !=.", place)
+            raise NeedsReplay(f"{message} {advice}", place)
 
     def _note_attribute(self, instruction: Instruction, receiver: object, place: Place) -> None:
         """Records an instruction that reads, assigns or deletes an attribute of `receiver`."""

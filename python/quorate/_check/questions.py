@@ -41,6 +41,9 @@ _EVENTS_PER_CHUNK = 100
 #: A class, or the name of a protocol or scenario of the catalogue.
 Examined = type[Rounds] | type[Protocol] | str
 
+#: An event of a history, by the names of its fields or in their order.
+Event = Mapping[str, Any] | Sequence[Any]
+
 #: The largest trace, as for the command `replay`.
 _TRACE_BYTES_MAX = 1 << 30
 
@@ -203,10 +206,12 @@ def judge(
     pending = _core.History(json.dumps(options, default=str))
 
     # The events are read on this thread, since they may come from a cursor that belongs to it.
-    lines = (_event_as_line(number, event) for number, event in enumerate(history, 1))
-    while chunk := "".join(itertools.islice(lines, _EVENTS_PER_CHUNK)):
-        if not pending.add(chunk):
+    events = iter(history)
+    first = 1
+    while chunk := list(itertools.islice(events, _EVENTS_PER_CHUNK)):
+        if not pending.add(_events_as_json(chunk, first)):
             break
+        first += len(chunk)
 
     try:
         return Verdict(*supervise(pending.judge, _core.Engine(None)))
@@ -215,17 +220,26 @@ def judge(
         raise QuestionError(str(error)) from None
 
 
-def _event_as_line(number: int, event: Mapping[str, Any] | Sequence[Any]) -> str:
-    """Returns an event of a history as a line of JSON, or raises `QuestionError`."""
+def _events_as_json(events: Sequence[Event], first: int) -> str:
+    """Returns events, from the one with the number `first` on, as an array of JSON objects."""
     try:
-        if isinstance(event, Mapping):
-            fields = dict(event)
-        else:
-            fields = dict(zip(("process", "type", "f", "value"), event, strict=True))
-        return json.dumps(fields, default=_set_as_list, allow_nan=False) + "\n"
+        records = [event if type(event) is dict else _fields_of(event) for event in events]
+        return json.dumps(records, default=_set_as_list, allow_nan=False)
     except (TypeError, ValueError):
-        message = f"event {number} is {event!r}: write (process, type, f, value), with plain data"
-        raise QuestionError(message) from None
+        # One call for all is several times as fast, but does not say which event is at fault.
+        for number, event in enumerate(events[:-1], first):
+            _events_as_json([event], number)
+        message = f"event {first + len(events) - 1} is {events[-1]!r}"
+        raise QuestionError(
+            f"{message}: write (process, type, f, value), with plain data"
+        ) from None
+
+
+def _fields_of(event: Event) -> dict[str, Any]:
+    if isinstance(event, Mapping):
+        return dict(event)
+    process, kind, operation, value = event
+    return {"process": process, "type": kind, "f": operation, "value": value}
 
 
 def _set_as_list(value: object) -> list[Any]:

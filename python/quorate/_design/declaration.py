@@ -39,7 +39,7 @@ class Problem(NamedTuple):
     has_many_inputs: bool
 
 
-@dataclasses.dataclass(frozen=True, kw_only=True, eq=False)
+@dataclasses.dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class Declaration:
     """What a class says of itself. It is the same in every attempt of a check."""
 

@@ -15,7 +15,7 @@ from quorate._design.declaration import Declaration
 from quorate._design.predicates import Predicate
 
 
-@dataclasses.dataclass(frozen=True, kw_only=True, eq=False)
+@dataclasses.dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class Design(Declaration):
     """A declaration, with what its code does. `reading.py` makes it."""
 

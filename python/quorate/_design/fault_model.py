@@ -42,7 +42,7 @@ class Delay(NamedTuple):
             raise ProtocolError(f"{message} {advice}", line_of_attribute(owner, "delay"))
 
 
-@dataclasses.dataclass(frozen=True, kw_only=True)
+@dataclasses.dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class Model:
     """The runs that a class is written for, unless a question says otherwise."""
 

@@ -22,7 +22,7 @@ from quorate._design.role_classes import RoleClass
 from quorate._source.places import Place
 
 
-@dataclasses.dataclass(frozen=True, kw_only=True, eq=False)
+@dataclasses.dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class Predicate:
     """The methods with one name, such as `invariant_mutex`."""
 

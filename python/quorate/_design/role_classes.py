@@ -42,7 +42,7 @@ def _may_read_value(on_input: object) -> bool:
     return False
 
 
-@dataclasses.dataclass(frozen=True, kw_only=True, eq=False)
+@dataclasses.dataclass(frozen=True, kw_only=True, eq=False, repr=False)
 class RoleClass:
     """The class of a role or of the group, with its number of processes and their faults."""
 

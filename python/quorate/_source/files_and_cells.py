@@ -31,7 +31,7 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
 from typing import Any
 
-from quorate._source.places import is_library
+from quorate._source.places import PACKAGE, is_library
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
 
@@ -269,7 +269,8 @@ class _ImportLog:
 
     def find_spec(self, name: str, path: Sequence[str] | None, target: object = None) -> None:
         """Python calls it before each import and each reload."""
-        if name.partition(".")[0] in sys.stdlib_module_names:
+        package = name.partition(".")[0]
+        if package in sys.stdlib_module_names or package == PACKAGE:
             return
         # Whatever is wrong with this import, the finder that is in charge will report it.
         with contextlib.suppress(Exception):

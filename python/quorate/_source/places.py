@@ -44,7 +44,8 @@ def is_library(file: str) -> bool:
 def is_of_python(file: str) -> bool:
     """Returns true for a file of Python or of this package, but not of another package."""
     if file.startswith(("<frozen", _PACKAGE)):
-        return not file.endswith("services.py")
+        # The shipped services count as a library's code, which a counterexample may show.
+        return file != f"{_PACKAGE}services.py"
     # The folder of installed packages may be within that of Python's library.
     return file.startswith(_STANDARD) and "-packages" + os.sep not in file
 
