@@ -641,6 +641,22 @@ def test_code_that_no_user_has_written_needs_no_source(base, save):
     assert verdict.proved and "the program" not in str(verdict)
 
 
+@pytest.mark.full_size
+def test_a_real_kernel_of_jupyter_gives_the_answers_of_a_file(tmp_path):
+    # The other tests of this file also run with versions of Python that lack these packages.
+    import nbclient
+    import nbformat
+
+    cases = [(RIGHT, "proved"), (WRONG, "violated"), *MISTAKES.values()]
+    asking = "try: print(q.check(Election))\nexcept q.ProtocolError as error: print(error)"
+    cells = [nbformat.v4.new_code_cell(text) for source, _ in cases for text in (source, asking)]
+    notebook = nbformat.v4.new_notebook(cells=cells)
+    nbclient.execute(notebook, cwd=str(tmp_path), kernel_name="python3")
+
+    for (_, expected), cell in zip(cases, notebook.cells[1::2], strict=True):
+        assert expected in "".join(output["text"] for output in cell.outputs)
+
+
 def test_a_class_of_a_test_is_proved_although_pytest_rewrites_it():
     class Counter(q.Protocol, n=1):
         count = 0

@@ -52,7 +52,7 @@ class _StepWithNumbers(Step):
 
 
 class FloatRepetition:
-    """Repeats events for a `Replayer`, which gives it the means to make a process and to run it."""
+    """Repeats events for the executor, which gives it the means to make a process and to run it."""
 
     def __init__(
         self,
