@@ -287,17 +287,20 @@ impl<'s> BreadthFirstSearch<'s> {
         }
     }
 
-    /// Returns the work so far, in states: those found, the protocol's code, and the reductions.
+    /// Returns the work so far, in states: those found, and the cost of the protocol's code.
     fn work(&self) -> u64 {
         let system = self.shared.lock().unwrap_or_else(PoisonError::into_inner);
+        let work = self.progress.states.load(Ordering::Relaxed)
+            + self.scope.step_cost * system.evaluations()
+            + system.reductions().work_of(self.found.explored.transitions);
 
         // A search that continues repeats the tests of all its earlier parts, and must get further.
-        let may_continue = self.checkpoint_file.is_some() || self.hosts.is_some();
-        let symmetry_work = if may_continue { 0 } else { system.symmetry_work() };
-        self.progress.states.load(Ordering::Relaxed)
-            + self.scope.step_cost * system.evaluations()
-            + symmetry_work
-            + system.reductions().work_of(self.found.explored.transitions)
+        if self.checkpoint_file.is_some() || self.hosts.is_some() {
+            return work;
+        }
+        // The tests of symmetry have the same limit for themselves. So they stop the search of a
+        // large group, and take nothing from that of a small one.
+        work.max(system.symmetry_work())
     }
 
     /// Expands the current BFS layer in parallel and builds the next one.
