@@ -24,7 +24,7 @@ impl History {
     /// Adds an array of events, each as a line. Returns false if a limit has been reached, so that
     /// no more are needed.
     fn add(&mut self, events: &str) -> bool {
-        let events: Vec<&RawValue> = serde_json::from_str(events).expect("`json.dumps` wrote it");
+        let events: Vec<&RawValue> = serde_json::from_str(events).expect("Python has encoded it");
         let lines = String::from_iter(events.into_iter().flat_map(|event| [event.get(), "\n"]));
         self.0.as_mut().expect("a history is judged last").add(&lines)
     }

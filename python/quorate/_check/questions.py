@@ -224,8 +224,8 @@ def _events_as_json(events: Sequence[Event], first: int) -> str:
     """Returns events, from the one with the number `first` on, as an array of JSON objects."""
     try:
         records = [event if type(event) is dict else _fields_of(event) for event in events]
-        return json.dumps(records, default=_set_as_list, allow_nan=False)
-    except (TypeError, ValueError):
+        return _ENCODER.encode(records)
+    except (TypeError, ValueError, RecursionError):
         # One call for all is several times as fast, but does not say which event is at fault.
         for number, event in enumerate(events[:-1], first):
             _events_as_json([event], number)
@@ -247,3 +247,9 @@ def _set_as_list(value: object) -> list[Any]:
     if not isinstance(value, set | frozenset):
         raise TypeError
     return sorted(value)
+
+
+#: An event that contains itself ends in a `RecursionError`, so nothing needs to look for one.
+_ENCODER = json.JSONEncoder(
+    default=_set_as_list, allow_nan=False, check_circular=False, separators=(",", ":")
+)
