@@ -158,3 +158,14 @@ def test_a_trace_is_replayed_with_a_file_that_has_moved(write, tmp_path):
     path.rename(tmp_path / "moved.py")
     assert quorate("replay", "run.json", cwd=tmp_path).returncode == 3
     assert quorate("replay", "run.json", "moved.py", cwd=tmp_path).returncode == 0
+
+
+def test_a_generator_may_change_an_event_that_it_has_yielded():
+    def history():
+        event = {"process": 0}
+        for operation, value in [("write", 1), ("write", 2), ("read", 1)]:
+            for kind in ("invoke", "ok"):
+                event.update(type=kind, f=operation, value=value)
+                yield event
+
+    assert q.judge(history()).violated == ["linearizability"]

@@ -35,7 +35,7 @@ if sys.version_info >= (3, 11):
 elif TYPE_CHECKING:
     from typing_extensions import Unpack
 
-#: The number of events of a history between two looks at the budget.
+#: The number of events of a list that are encoded together, between two looks at the budget.
 _EVENTS_PER_CHUNK = 100
 
 #: A class, or the name of a protocol or scenario of the catalogue.
@@ -206,9 +206,11 @@ def judge(
     pending = _core.History(json.dumps(options, default=str))
 
     # The events are read on this thread, since they may come from a cursor that belongs to it.
+    # A generator may go on to change what it has yielded, so each of its events is encoded at once.
+    size = _EVENTS_PER_CHUNK if isinstance(history, list | tuple) else 1
     events = iter(history)
     first = 1
-    while chunk := list(itertools.islice(events, _EVENTS_PER_CHUNK)):
+    while chunk := list(itertools.islice(events, size)):
         if not pending.add(_events_as_json(chunk, first)):
             break
         first += len(chunk)
