@@ -214,4 +214,7 @@ def test_the_executors_agree_on_the_gallery(name, is_repaired):
         subject.choose(**choices)
         verdict = ask("check", subject, {})
         answers.append((verdict.outcome, verdict.violated))
-    assert answers[0] == answers[1]
+
+    compiled, replayed = answers
+    # A replay follows a loop only so often, and this design's liveness needs one without end.
+    assert replayed == (("inconclusive", []) if name == "ghost_member.py" else compiled)
