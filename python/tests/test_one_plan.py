@@ -666,7 +666,7 @@ def test_a_group_with_too_many_inputs_for_a_search_is_tested():
     ],
 )
 def test_a_large_group_is_searched_until_the_work_ends(question, engine):
-    done = quorate("check", *question.split(), "-v")
+    done = quorate("check", *question.split(), "-v", cwd=CASES)
     assert engine in done.stdout.partition("Jobs, with their work")[2], done.stdout
     assert "cut short" not in done.stdout
 
