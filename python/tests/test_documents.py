@@ -42,7 +42,7 @@ def test_a_short_example_is_proved_and_its_flaw_is_found_without_options(name, t
 @pytest.mark.parametrize(
     "module",
     [q, q._api.instants, q._api.values, q._check.questions, q.services],
-    ids=lambda it: it.__name__,
+    ids=lambda documented: documented.__name__,
 )
 def test_docstrings(module):
     failed, attempted = doctest.testmod(module)

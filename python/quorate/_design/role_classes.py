@@ -88,8 +88,8 @@ class RoleClass:
     def signed_method(self, name: str) -> Callable[..., Any] | None:
         """Returns a method whose first parameter is `self`, or `None` if none is known."""
         if self.factory is None:
-            own: Callable[..., Any] = getattr(self.cls, name)
-            return own
+            class_member: Callable[..., Any] = getattr(self.cls, name)
+            return class_member
         method = inspect.getattr_static(self.factory, name, None)
         return method if inspect.isfunction(method) and isinstance(self.factory, type) else None
 

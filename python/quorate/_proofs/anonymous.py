@@ -517,7 +517,8 @@ class Machine:
             self.declared.append({"name": name, "kind": kind, "initial": first["pattern"]})
 
         self._class = _lazy_subclass(design.cls, self.index_of)
-        by_address = {id(it.__globals__): it.__globals__ for it in design.inspection.functions}
+        namespaces = [function.__globals__ for function in design.inspection.functions]
+        by_address = {id(namespace): namespace for namespace in namespaces}
         self._modules = list(by_address.values())
 
     def is_durable(self, name: str) -> bool:
