@@ -4,6 +4,7 @@
 mod boot_message_fifo_order;
 mod byzantine_mmr;
 mod checkpoints;
+mod costly_orbits;
 mod distributed_search;
 mod echo_broadcast_fixture;
 mod fair_cycles;
