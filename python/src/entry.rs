@@ -10,7 +10,9 @@ use std::sync::{Arc, Mutex};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate::CatalogueEntry;
-use quorate::internal::{CALLS_FAIL, Databases, OwnBounds, REPEAT_REQUESTS, Subclasses};
+use quorate::internal::{
+    CALLS_FAIL, ClassLookup, Databases, NamedClasses, OwnBounds, REPEAT_REQUESTS,
+};
 use quorate::kernel::{Group, Problem, Requirement, Setup, Value};
 use quorate::problems::{
     AtomicCommitment, Consensus, CoordinatedAttack, FailureDetection, Generals,
@@ -167,7 +169,7 @@ pub(crate) fn entry(
     let anonymous: Option<Py<PyAny>> = described.get_item("anonymous")?.extract()?;
     let bounds_met = described.get_item("bounds_met")?.unbind();
     let sqlite_roles = described.get_item("sqlite_roles")?.unbind();
-    let subclasses = described.get_item("names_of_subclasses")?.unbind();
+    let classes_named = described.get_item("classes_named")?.unbind();
     let declaration: Arc<Declaration> = Arc::new(described.extract()?);
     let subject = Subject { session: Arc::clone(session), declaration: Arc::clone(&declaration) };
 
@@ -213,9 +215,10 @@ pub(crate) fn entry(
     entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.words = Some(declaration.words.iter().cloned().collect());
     entry.assigned_words = declaration.assigned_words.iter().cloned().collect();
-    entry.subclasses = Some(Subclasses(Arc::new(move |name| {
-        let names = Python::attach(|py| subclasses.call1(py, (name,))?.extract(py));
-        names.expect("`names_of_subclasses` runs no code of the user")
+    entry.classes = Some(ClassLookup(Arc::new(move |name| {
+        let found = Python::attach(|py| classes_named.call1(py, (name,))?.extract(py));
+        let (derived, parameters) = found.expect("`classes_named` runs no code of the user");
+        NamedClasses { derived, parameters }
     })));
     entry.capabilities.declares_faults = declaration.declares_faults;
     // A test of an assignment is about one system, whatever the solution lists.

@@ -7,6 +7,7 @@ scope of every requirement:
 2. No way of asking proves what another one violates within the same scope.
 """
 
+import asyncio
 import enum
 import functools
 import json
@@ -887,7 +888,24 @@ def test_a_condition_is_read_as_its_author_means_it(condition, code, reason, wri
 CHANGER = """
 import enum
 from dataclasses import dataclass
+from collections import OrderedDict
 from decimal import Decimal
+from typing import NamedTuple
+
+class Entry:
+    def __init__(self, term, command):
+        self.term, self.command = term, command
+
+class Renamed:
+    def __init__(self, t, c):
+        self.term, self.command = t, c
+
+class Slot(NamedTuple):
+    term: int
+    command: int
+
+class Pair(tuple, enum.Enum):
+    FIRST = (1, 2)
 
 class Perm(enum.IntFlag):
     READ, WRITE = 1, 2
@@ -939,6 +957,21 @@ class Node(q.Protocol, n=1, f=0):
         ("''", "f'v{value}'", "x has abort", "inconclusive"),
         ("''", "f'lock:{self.me:d}'", "x has p0", "inconclusive"),
         ("None", "Decimal('1.50')", "x = '1.50'", "inconclusive"),
+        ("None", "Entry(3, 1)", "x = Entry(3, 1)", "violated"),
+        ("None", "Entry(3, 1)", "x = Entry(3, command=1)", "violated"),
+        ("None", "Entry(3, 1)", "x = Entry(1, 3)", "proved"),
+        ("None", "Slot(3, 1)", "x = Slot(3, 1)", "violated"),
+        ("None", "Slot(3, 1)", "x = Slot(1, 3)", "proved"),
+        ("None", "Renamed(3, 1)", "x = Renamed(3, 1)", "inconclusive"),
+        ("None", "self.now()", "x = 1", "inconclusive"),
+        ("None", "('vote', 3)", "x = vote(3)", "inconclusive"),
+        ("None", "dict.fromkeys([self.me])", "x = {p0}", "inconclusive"),
+        ("None", "('ok', 200)", "x = (ok, '200')", "inconclusive"),
+        ("None", "['0']", "x = [0]", "inconclusive"),
+        ("None", "OrderedDict(a=1)", "x = dict(a=1)", "inconclusive"),
+        ("(0, 0)", "Pair.FIRST", "x = (1, 2)", "inconclusive"),
+        ("None", "frozenset([" * 34 + "1" + "])" * 34, f"x = {'{' * 34}1{'}' * 34}", "violated"),
+        ("q.Ballot()", "q.Ballot()", "x.proposer = p0", "proved"),
         ("q.Ballot()", "q.Ballot()", "x has p0", "inconclusive"),
         ("q.Ballot()", "self.ballot_above(self.x)", "x != none", "violated"),
         ("q.Ballot()", "self.epoch_above(self.x)", "x = 1", "violated"),
@@ -949,6 +982,24 @@ def test_an_object_differs_from_an_operand_only_evidently(first, later, conditio
     text = CHANGER.replace("{}", first, 1).replace("= {}", f"= {later}")
     cls = load(str(write(text)), None)
     assert q.check(cls, values=["commit", "abort"], require=f"never {condition}").outcome == outcome
+
+
+def test_a_keyword_as_an_operand_hides_no_field_of_replayed_code():
+    class Node(q.Protocol, n=1, f=0):
+        def start(self):
+            self.flag, self.sync = False, "never"
+
+        async def on_input(self):
+            await asyncio.sleep(1)
+            self.flag = True
+            await asyncio.sleep(0)
+            self.flag = False
+
+        def invariant(self):
+            return self.sync != "always"
+
+    with pytest.raises(q.QuestionError, match="between two turns"):
+        q.check(Node, require="never sync = never and flag = True")
 
 
 def test_a_condition_on_the_process_of_a_role_fixes_the_group(write):

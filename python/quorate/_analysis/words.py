@@ -7,6 +7,7 @@ and only the code can tell that there is no such word.
 from __future__ import annotations
 
 import enum
+import inspect
 import re
 import types
 from typing import Any
@@ -55,9 +56,14 @@ def words_of(inspection: Inspection) -> list[str]:
     return sorted({word for text in texts for word in re.findall(r"\w+", text)})
 
 
-def names_of_subclasses(name: str) -> list[str]:
-    """Returns the names of the classes that are called `name`, and of all derived from those."""
+def classes_named(name: str) -> tuple[list[str], list[str] | None]:
+    """Returns what a condition needs to know of the classes that are called `name`.
+
+    That is their names with those of all derived classes, and the parameters of their constructor.
+    The parameters are `None` unless all of these classes evidently have the same.
+    """
     found = set()
+    signatures = set()
     visited = set()
     pending: list[tuple[type, bool]] = [(object, False)]
     while pending:
@@ -68,8 +74,23 @@ def names_of_subclasses(name: str) -> list[str]:
         visited.add((id(cls), is_derived))
 
         own_name = vars(type)["__name__"].__get__(cls)
+        if own_name == name:
+            signatures.add(_positional_parameters(cls))
         if is_derived := is_derived or own_name == name:
             found.add(own_name)
         subclasses: list[type] = type.__subclasses__(cls)
         pending += [(subclass, is_derived) for subclass in subclasses]
-    return sorted(found)
+
+    parameters = signatures.pop() if len(signatures) == 1 else None
+    return sorted(found), None if parameters is None else list(parameters)
+
+
+def _positional_parameters(cls: type) -> tuple[str, ...] | None:
+    """Returns the names that a constructor gives its positional arguments, if it is in Python."""
+    for name in "__init__", "__new__":
+        method = inspect.getattr_static(cls, name)
+        if type(method) is staticmethod:
+            method = method.__func__
+        if type(method) is types.FunctionType:
+            return method.__code__.co_varnames[1 : method.__code__.co_argcount]
+    return None

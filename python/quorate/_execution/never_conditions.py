@@ -24,7 +24,8 @@ class TestedFields:
 
     def __init__(self, texts: Iterable[str], design: Design) -> None:
         conditions = " ".join(texts)
-        self.names = set(re.findall(r"(?:\bnever|\band|\bthen|:)\s*(\w+)[. ]", conditions))
+        subjects = re.findall(r"(?:\bnever|\band|\bthen|:)(?=\s*(\w+)[. ])", conditions)
+        self.names = set(subjects) - {"never", "and", "then"}
         #: Says which value a condition has not seen, and what to do.
         self._unseen: str | None = None
         self._note_properties(design.all_roles)

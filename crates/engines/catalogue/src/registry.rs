@@ -74,7 +74,7 @@ pub struct CatalogueEntry {
     /// The words that its code can assign to a field, for each field that gets only constants.
     pub assigned_words: Arc<[(String, Vec<String>)]>,
     /// The hierarchy of its classes, if its language has inheritance.
-    pub subclasses: Option<Subclasses>,
+    pub classes: Option<ClassLookup>,
     /// The SQL databases that its runs use, if they may use any.
     pub databases: Option<Databases>,
     /// For a protocol whose own code bounds its runs: which of those bounds the runs have met.
@@ -94,15 +94,22 @@ impl std::fmt::Debug for OwnBounds {
     }
 }
 
-/// A function that returns the names of the classes of some name, and of all derived from those.
+/// The classes that have one name.
+#[derive(Clone, Debug)]
+pub struct NamedClasses {
+    /// That name if there is such a class, and the names of all classes derived from one.
+    pub derived: Vec<String>,
+    /// The positional parameters of their constructor, if those are known.
+    pub parameters: Option<Vec<String>>,
+}
+
+/// A function that finds the classes of some name.
 #[derive(Clone)]
-pub struct Subclasses(pub Arc<SubclassesFn>);
+pub struct ClassLookup(pub Arc<dyn Fn(&str) -> NamedClasses + Send + Sync>);
 
-type SubclassesFn = dyn Fn(&str) -> Vec<String> + Send + Sync;
-
-impl std::fmt::Debug for Subclasses {
+impl std::fmt::Debug for ClassLookup {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.write_str("Subclasses")
+        out.write_str("ClassLookup")
     }
 }
 
@@ -212,7 +219,7 @@ impl CatalogueEntry {
             guarantees: Arc::default(),
             words: None,
             assigned_words: Arc::default(),
-            subclasses: None,
+            classes: None,
             databases: None,
             own_bounds: None,
             capabilities: Capabilities::USER,

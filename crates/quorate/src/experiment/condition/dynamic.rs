@@ -41,16 +41,19 @@ fn all(results: impl Iterator<Item = Match>) -> Match {
     results.min().unwrap_or(Match::Yes)
 }
 
-/// Returns the disjunction of the results.
-fn any(results: impl Iterator<Item = Match>) -> Match {
-    results.max().unwrap_or(Match::No)
-}
-
 /// Returns whether each item equals some member, and each member some item.
 fn same_members<I, M>(items: &[I], members: &[M], equal: impl Fn(&I, &M) -> Match) -> Match {
-    let has_member = |item| any(members.iter().map(|member| equal(item, member)));
-    let has_item = |member| any(items.iter().map(|item| equal(item, member)));
-    all(items.iter().map(has_member)).min(all(members.iter().map(has_item)))
+    // Each pair is compared once, or else nested sets would take exponential time.
+    let mut has_member = vec![Match::No; items.len()];
+    let mut has_item = vec![Match::No; members.len()];
+    for (item, has_member) in items.iter().zip(&mut has_member) {
+        for (member, has_item) in members.iter().zip(&mut has_item) {
+            let result = equal(item, member);
+            *has_member = result.max(*has_member);
+            *has_item = result.max(*has_item);
+        }
+    }
+    all(has_member.into_iter().chain(has_item))
 }
 
 /// Refuses an operand that is an expression and no literal, since it would silently never match.
@@ -126,8 +129,11 @@ pub(super) fn named_words(literal: &Literal, words: &Vocabulary) -> Vec<String> 
 /// Returns whether `content` is what `literal` stands for. `.min(Match::Unclear)` turns a "yes"
 /// into "unclear", and `.max(Match::Unclear)` does so with a "no".
 pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
-    let equal = |literal: &Literal, content: &Term| equals(literal, content, words);
+    let equal = |literal: &Literal, content: &Term| part_equals(literal, content, words);
     match (&literal.syntax, content) {
+        // An instant has no number in a search, although a run shows it with one.
+        (Syntax::Quoted(_), Term::Words(_)) => Match::Unclear,
+        (Syntax::Bare, Term::Words(_)) if number(literal.source).is_some() => Match::Unclear,
         (Syntax::Bare, _) => word_equals(literal.source, content, words),
         (Syntax::Quoted(text), Term::Text(content)) => (**text == **content).into(),
         (Syntax::Quoted(_), _) if ballot_parts(content).is_some() => Match::Unclear,
@@ -149,7 +155,11 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
         }
         (Syntax::Set(items), Term::Set(members)) => same_members(items, members, equal),
         // `{}` is read as a set, and also stands for the empty dictionary.
-        (Syntax::Set(items), Term::Map(entries)) => (items.is_empty() && entries.is_empty()).into(),
+        (Syntax::Set(items), Term::Map(entries)) if items.is_empty() => entries.is_empty().into(),
+        // Any other set may stand for the keys.
+        (Syntax::Set(items), Term::Map(entries)) => {
+            same_members(items, entries, |item, (key, _)| equal(item, key)).min(Match::Unclear)
+        }
         (Syntax::Map(items), Term::Map(entries)) => same_members(items, entries, |item, entry| {
             equal(&item.0, &entry.0).min(equal(&item.1, &entry.1))
         }),
@@ -165,13 +175,22 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
         (Syntax::Call(name, given), Term::Node(node)) if *name == node.name => {
             let (names, terms): (Vec<_>, Vec<_>) =
                 node.fields.iter().map(|(name, term)| (*name, term)).unzip();
-            let Some(given) = in_field_order(given, &names) else { return Match::Unclear };
+            let Some(given) = arguments_by_field(name, given, &names, words) else {
+                return Match::Unclear;
+            };
             let result = all(given.into_iter().zip(terms).map(|(field, term)| equal(field, term)));
             // Two fractions or two deques can be equal although their parts differ.
             if names.contains(&"") { result.max(Match::Unclear) } else { result }
         }
-        // `Role(2)` is a member of an `Enum`, and a named tuple equals the tuple of its fields.
-        (Syntax::Call(..), Term::Node(node)) if !node.members.is_empty() => Match::Unclear,
+        // `Role(2)` is a member of an `Enum`, and such a member may equal any data.
+        (_, Term::Node(node)) if !node.members.is_empty() => Match::Unclear,
+        // A run shows the message `("vote", 3)` as `vote(3)`.
+        (Syntax::Call(name, _), Term::Tuple(terms) | Term::List(terms))
+            if terms.first() == Some(&Term::Text((*name).into())) =>
+        {
+            Match::Unclear
+        }
+        // A named tuple equals the tuple of its fields.
         (Syntax::Call(_, given), Term::Tuple(terms)) if given.len() == terms.len() => {
             let pairs = given.iter().zip(terms).map(|((_, field), term)| equal(field, term));
             all(pairs).min(Match::Unclear)
@@ -181,20 +200,59 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
         (Syntax::Tuple(items), _) if items.len() == 1 && !literal.source.ends_with(",)") => {
             equal(&items[0], content).min(Match::Unclear)
         }
+        (
+            Syntax::Call("dict" | "defaultdict" | "Counter" | "OrderedDict", _),
+            Term::Map(_) | Term::Node(_),
+        ) => Match::Unclear,
         (Syntax::Call(..), Term::Node(_)) => Match::No,
-        (Syntax::Call("dict" | "defaultdict" | "Counter", _), Term::Map(_)) => Match::Unclear,
         // An object without named fields may be a container, such as a deque, or a list whose order
         // is not known because it was made of a set.
         (_, Term::Node(node)) if node.fields.iter().any(|(name, _)| name.is_empty()) => {
             Match::Unclear
         }
         // A named tuple is equal to the tuple of its fields, and a dataclass is not.
-        (Syntax::Tuple(items), Term::Node(Node { fields, .. })) if !items.is_empty() => {
+        (Syntax::Tuple(items), Term::Node(Node { fields, .. })) => {
             let pairs = items.iter().zip(fields).map(|(item, (_, term))| equal(item, term));
             all(pairs).min((items.len() == fields.len()).into()).min(Match::Unclear)
         }
         _ => Match::No,
     }
+}
+
+/// Does what [`equals`] does, for a part of an operand. [`has_form_of`] sees only the whole, so a
+/// part that mistakes a text for a number, or a number for a text, is unclear here.
+fn part_equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
+    let looks_alike = match (&literal.syntax, content) {
+        (Syntax::Quoted(text), _) => number(text).and_then(|number| compare(content, &number)),
+        (Syntax::Bare, Term::Text(text)) => number(literal.source)
+            .zip(number(text))
+            .and_then(|(left, right)| compare(&left, &right)),
+        _ => None,
+    };
+
+    let result = equals(literal, content, words);
+    if looks_alike == Some(Ordering::Equal) { result.max(Match::Unclear) } else { result }
+}
+
+/// Returns the arguments of a call of a class in the order of an object's `fields`, or `None`
+/// unless each field evidently gets one.
+fn arguments_by_field<'l>(
+    class: &str,
+    given: &'l [(&str, Literal)],
+    fields: &[&str],
+    words: &Vocabulary,
+) -> Option<Vec<&'l Literal>> {
+    let has_positions = given.iter().any(|(keyword, _)| keyword.is_empty());
+    if !has_positions || fields.len() < 2 || fields.contains(&"") {
+        return in_field_order(given, fields);
+    }
+
+    // The fields of an object need not be in the order of its constructor's parameters.
+    let parameters = words.classes.get(class)?.parameters.as_ref()?;
+    let parameters = Vec::from_iter(parameters.iter().map(String::as_str));
+    let arguments = in_field_order(given, &parameters).filter(|_| given.len() == fields.len())?;
+    let argument_of = |field| Some(arguments[parameters.iter().position(|name| name == field)?]);
+    fields.iter().map(argument_of).collect()
 }
 
 /// Returns the name of an `Enum` and the names of its members, given the [`Node::members`].
@@ -291,9 +349,7 @@ fn is_of_built_in_class(content: &Term, word: &str) -> bool {
 
 /// Returns whether `content` has the value or process `wanted`, which the user calls `name`.
 pub(super) fn has(content: &Term, wanted: &Term, name: &str) -> Match {
-    // The lowest ballot has no proposer, although it is stored with p0.
-    let is_lowest = |term: &Term| ballot_parts(term).is_some_and(|(round, _)| round == 0);
-    if *wanted == Term::Process(Process(0)) && content.any(&is_lowest) {
+    if *wanted == Term::Process(Process(0)) && content.any(&is_lowest_ballot) {
         return Match::Unclear;
     }
 
@@ -323,6 +379,11 @@ pub(super) fn has(content: &Term, wanted: &Term, name: &str) -> Match {
 /// Returns true if a content has an object of replayed code, of which a state keeps only the class.
 pub(super) fn has_hidden_object(content: &Term) -> bool {
     content.any(&|term| matches!(term, Term::Node(Node { name: "object", .. })))
+}
+
+/// Returns true for the lowest ballot, which has no proposer although it is stored with p0.
+pub(super) fn is_lowest_ballot(content: &Term) -> bool {
+    ballot_parts(content).is_some_and(|(round, _)| round == 0)
 }
 
 /// Returns the round and the proposer of a ballot of the package.

@@ -169,6 +169,7 @@ impl FieldTest {
             let index = name.parse::<usize>().ok();
             let next = match part {
                 Term::None => return Ok(None),
+                _ if name == "proposer" && dynamic::is_lowest_ballot(part) => return Ok(None),
                 Term::Tuple(elements) => index.and_then(|index| elements.get(index)),
                 // The unnamed fields of a Python object, such as a deque, are not its elements.
                 Term::Node(Node { fields, .. }) => {

@@ -20,12 +20,12 @@ mod field_test;
 mod literal;
 mod typed;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use quorate_catalogue::{CatalogueEntry, Subclasses};
+use quorate_catalogue::{CatalogueEntry, ClassLookup};
 use quorate_kernel::any::{Facts, FieldLookup, Truth};
 use quorate_kernel::{Form, Process, ProcessSet, Style};
 use quorate_trace::text::{hint, split_outside};
@@ -122,11 +122,11 @@ impl Condition {
         fields: &InitialFields,
     ) -> Result<Self> {
         let name: &'static str = name.to_owned().leak();
-        let mut words = Vocabulary { n, values: values.to_vec(), classes: Vec::new() };
-        if let Some(Subclasses(subclasses)) = &protocol.subclasses {
+        let mut words = Vocabulary { n, values: values.to_vec(), classes: BTreeMap::new() };
+        if let Some(ClassLookup(classes_named)) = &protocol.classes {
             let named = name.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
             let named = BTreeSet::from_iter(named.filter(|word| !word.is_empty()));
-            words.classes.extend(named.into_iter().map(|word| (word.into(), subclasses(word))));
+            words.classes.extend(named.into_iter().map(|word| (word.into(), classes_named(word))));
         }
 
         let mut clauses = Vec::new();

@@ -8,6 +8,9 @@
 //! A *value* is what a process can propose. It has a number and a name, and ⊥ stands for no value.
 //! A *dynamic* type is that of a Python attribute, which declares none.
 
+use std::collections::BTreeMap;
+
+use quorate_catalogue::NamedClasses;
 use quorate_kernel::{DataType, NamedType, Process, Term, Value, Variant};
 use quorate_trace::text::hint;
 
@@ -21,20 +24,20 @@ pub(super) struct Vocabulary {
     pub(super) n: u16,
     /// The name of each value.
     pub(super) values: Vec<String>,
-    /// For each word of a condition, the classes of that name and all derived from those.
-    pub(super) classes: Vec<(String, Vec<String>)>,
+    /// For each word of a condition, the classes of that name.
+    pub(super) classes: BTreeMap<String, NamedClasses>,
 }
 
 impl Vocabulary {
     /// Returns true if a word of the condition is the name of a class.
     pub(super) fn is_class(&self, word: &str) -> bool {
-        self.classes.iter().any(|(name, derived)| name == word && !derived.is_empty())
+        self.classes.get(word).is_some_and(|named| !named.derived.is_empty())
     }
 
     /// Returns true if a class is the class `base`, or is derived from it.
     pub(super) fn is_subclass(&self, class: &str, base: &str) -> bool {
-        let mut named = self.classes.iter().filter(|(name, _)| name == base);
-        class == base || named.any(|(_, derived)| derived.iter().any(|name| name == class))
+        let is_derived = |named: &NamedClasses| named.derived.iter().any(|name| name == class);
+        class == base || self.classes.get(base).is_some_and(is_derived)
     }
 
     /// Returns the value that has this name.
