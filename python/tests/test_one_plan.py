@@ -890,7 +890,22 @@ import enum
 from dataclasses import dataclass
 from collections import OrderedDict
 from decimal import Decimal
-from typing import NamedTuple
+from typing import NamedTuple, TypedDict
+
+class Row(TypedDict):
+    term: int
+
+class Ballot(NamedTuple):
+    round: int
+    proposer: int
+
+class Quorum:
+    def __init__(self, n):
+        self.needed = n // 2 + 1
+
+class Task: pass
+
+class Future: pass
 
 class Entry:
     def __init__(self, term, command):
@@ -971,7 +986,18 @@ class Node(q.Protocol, n=1, f=0):
         ("None", "OrderedDict(a=1)", "x = dict(a=1)", "inconclusive"),
         ("(0, 0)", "Pair.FIRST", "x = (1, 2)", "inconclusive"),
         ("None", "frozenset([" * 34 + "1" + "])" * 34, f"x = {'{' * 34}1{'}' * 34}", "violated"),
-        ("q.Ballot()", "q.Ballot()", "x.proposer = p0", "proved"),
+        ("q.Ballot()", "q.Ballot()", "x.proposer = p0", "inconclusive"),
+        ("None", "self.epoch_above(q.Ballot())", "x.proposer > 0", "inconclusive"),
+        ("None", "Ballot(0, self.me)", "x.proposer = p0", "inconclusive"),
+        ("None", "Ballot(1, self.me)", "x = Ballot(1, p0)", "violated"),
+        ("None", "Row(term=1)", "x = Row(term=1)", "inconclusive"),
+        ("None", "Quorum(3)", "x = Quorum(3)", "inconclusive"),
+        ("None", "Future and Task()", "x = Future", "proved"),
+        ("None", "Vote and 1", "x = Vote(1)", "inconclusive"),
+        ("None", "Entry(3, 1)", "x = other", "inconclusive"),
+        ("None", "Entry(3, 1)", "x = [3, 1]", "inconclusive"),
+        ("None", "[Entry(3, 1)]", "x = Entry(3, 1)", "inconclusive"),
+        ("None", "range(-2, 3, 2)", "x has p0", "inconclusive"),
         ("q.Ballot()", "q.Ballot()", "x has p0", "inconclusive"),
         ("q.Ballot()", "self.ballot_above(self.x)", "x != none", "violated"),
         ("q.Ballot()", "self.epoch_above(self.x)", "x = 1", "violated"),

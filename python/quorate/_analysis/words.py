@@ -56,33 +56,39 @@ def words_of(inspection: Inspection) -> list[str]:
     return sorted({word for text in texts for word in re.findall(r"\w+", text)})
 
 
-def classes_named(name: str) -> tuple[list[str], list[str] | None]:
+def classes_named(inspection: Inspection, name: str) -> tuple[list[str], list[str] | None]:
     """Returns what a condition needs to know of the classes that are called `name`.
 
     That is their names with those of all derived classes, and the parameters of their constructor.
     The parameters are `None` unless all of these classes evidently have the same.
     """
-    found = set()
-    signatures = set()
-    visited = set()
-    pending: list[tuple[type, bool]] = [(object, False)]
-    while pending:
-        cls, is_derived = pending.pop()
-        # A metaclass may override the name, the equality and the subclasses of its classes.
-        if (id(cls), is_derived) in visited:
-            continue
-        visited.add((id(cls), is_derived))
+    named = [cls for cls in _with_subclasses([object]) if _name_of(cls) == name]
 
-        own_name = vars(type)["__name__"].__get__(cls)
-        if own_name == name:
-            signatures.add(_positional_parameters(cls))
-        if is_derived := is_derived or own_name == name:
-            found.add(own_name)
-        subclasses: list[type] = type.__subclasses__(cls)
-        pending += [(subclass, is_derived) for subclass in subclasses]
+    # Libraries have classes of many names, such as `Task`. The handlers' own is the one meant.
+    visible = {id(function.__globals__.get(name)) for function in inspection.functions}
+    named = [cls for cls in named if id(cls) in visible] or named
 
+    signatures = set(map(_positional_parameters, named))
     parameters = signatures.pop() if len(signatures) == 1 else None
-    return sorted(found), None if parameters is None else list(parameters)
+    derived = sorted(set(map(_name_of, _with_subclasses(named))))
+    return derived, None if parameters is None else list(parameters)
+
+
+# A metaclass may override the name, the equality and the subclasses of its classes. So these two
+# functions use those of `type`.
+def _name_of(cls: type) -> str:
+    return str(vars(type)["__name__"].__get__(cls))
+
+
+def _with_subclasses(bases: list[type]) -> list[type]:
+    found: dict[int, type] = {}
+    pending = list(bases)
+    while pending:
+        cls = pending.pop()
+        if id(cls) not in found:
+            found[id(cls)] = cls
+            pending += type.__subclasses__(cls)
+    return list(found.values())
 
 
 def _positional_parameters(cls: type) -> tuple[str, ...] | None:

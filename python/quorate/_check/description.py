@@ -76,7 +76,7 @@ def describe(attempt: Attempt, may_have_ballots: bool) -> dict[str, object]:
         "code_points": design.coverage.points,
         "words": design.words,
         "assigned_words": design.assigned_words,
-        "classes_named": classes_named,
+        "classes_named": functools.partial(classes_named, design.inspection),
         # How it is run.
         "driver": attempt.driver,
         "has_smaller_cases": not choices.needs_its_size,

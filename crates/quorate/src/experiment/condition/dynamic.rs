@@ -62,6 +62,7 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
         ["Some", "Process", "Value", "bool", "int", "float", "str", "list", "tuple"];
     let source = literal.source;
     let is_words = source.starts_with(char::is_alphabetic)
+        && source != "not None"
         && source.chars().all(|letter| letter.is_alphanumeric() || " _-.".contains(letter));
 
     match &literal.syntax {
@@ -170,6 +171,7 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
                 Syntax::Set(items) | Syntax::List(items) => same_members(items, members, equal),
                 _ => Match::Unclear,
             },
+            (_, Term::Set(_)) => Match::Unclear,
             _ => Match::No,
         },
         (Syntax::Call(name, given), Term::Node(node)) if *name == node.name => {
@@ -184,27 +186,26 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
         }
         // `Role(2)` is a member of an `Enum`, and such a member may equal any data.
         (_, Term::Node(node)) if !node.members.is_empty() => Match::Unclear,
-        // A run shows the message `("vote", 3)` as `vote(3)`.
-        (Syntax::Call(name, _), Term::Tuple(terms) | Term::List(terms))
-            if terms.first() == Some(&Term::Text((*name).into())) =>
-        {
-            Match::Unclear
-        }
-        // A named tuple equals the tuple of its fields.
-        (Syntax::Call(_, given), Term::Tuple(terms)) if given.len() == terms.len() => {
-            let pairs = given.iter().zip(terms).map(|((_, field), term)| equal(field, term));
-            all(pairs).min(Match::Unclear)
+        // A named tuple equals a tuple, and a `TypedDict` is a dict. A run also shows the message
+        // `("vote", 3)` as `vote(3)`.
+        (Syntax::Call(..), Term::Tuple(_) | Term::Map(_)) => Match::Unclear,
+        (Syntax::Call(name, _), Term::List(terms)) => {
+            Match::from(terms.first() == Some(&Term::Text((*name).into()))).min(Match::Unclear)
         }
 
         // In Python `(1)` is the element itself, but its author may have meant `(1,)`.
         (Syntax::Tuple(items), _) if items.len() == 1 && !literal.source.ends_with(",)") => {
             equal(&items[0], content).min(Match::Unclear)
         }
-        (
-            Syntax::Call("dict" | "defaultdict" | "Counter" | "OrderedDict", _),
-            Term::Map(_) | Term::Node(_),
-        ) => Match::Unclear,
-        (Syntax::Call(..), Term::Node(_)) => Match::No,
+        (Syntax::Call("dict" | "defaultdict" | "Counter" | "OrderedDict", _), Term::Node(_)) => {
+            Match::Unclear
+        }
+        (Syntax::Call(..), Term::Node(_) | Term::None) => Match::No,
+        // These equal plain data, and so may a member of an `IntEnum` or of a `StrEnum`.
+        (Syntax::Call("Fraction" | "Decimal" | "complex", _), _) => Match::Unclear,
+        (Syntax::Call(_, given), _) if given.len() == 1 => {
+            equal(&given[0].1, content).min(Match::Unclear)
+        }
         // An object without named fields may be a container, such as a deque, or a list whose order
         // is not known because it was made of a set.
         (_, Term::Node(node)) if node.fields.iter().any(|(name, _)| name.is_empty()) => {
@@ -243,7 +244,7 @@ fn arguments_by_field<'l>(
     words: &Vocabulary,
 ) -> Option<Vec<&'l Literal>> {
     let has_positions = given.iter().any(|(keyword, _)| keyword.is_empty());
-    if !has_positions || fields.len() < 2 || fields.contains(&"") {
+    if !has_positions || fields.contains(&"") {
         return in_field_order(given, fields);
     }
 
@@ -371,6 +372,8 @@ pub(super) fn has(content: &Term, wanted: &Term, name: &str) -> Match {
         }
         // A term has the name of a member of an `Enum`, and not the data that it stands for.
         Term::Node(Node { members: [_, ..], .. }) => true,
+        // A range has only its ends.
+        Term::Node(Node { name: "range", .. }) => true,
         _ => compare(term, wanted) == Some(Ordering::Equal),
     };
     Match::from(content.any(&may_be_meant) || has_hidden_object(content)).min(Match::Unclear)
@@ -382,8 +385,13 @@ pub(super) fn has_hidden_object(content: &Term) -> bool {
 }
 
 /// Returns true for the lowest ballot, which has no proposer although it is stored with p0.
-pub(super) fn is_lowest_ballot(content: &Term) -> bool {
-    ballot_parts(content).is_some_and(|(round, _)| round == 0)
+fn is_lowest_ballot(content: &Term) -> bool {
+    ballot_parts(content) == Some((0, 0))
+}
+
+/// Returns true for the lowest ballot and for an epoch, whose stored proposer means nothing.
+pub(super) fn may_lack_proposer(content: &Term, n: u16) -> bool {
+    is_lowest_ballot(content) || ballot_parts(content).is_some_and(|(_, proposer)| proposer >= n)
 }
 
 /// Returns the round and the proposer of a ballot of the package.
@@ -430,7 +438,9 @@ pub(super) fn has_form_of(literal: &Literal, content: &Term, words: &Vocabulary)
         (Syntax::Bare, Term::Node(_)) if number(literal.source).is_some() => {
             ballot_parts(content).is_some()
         }
-        (Syntax::Call(..), _) | (_, Term::Node(_)) => true,
+        (_, Term::Node(object)) => has_form_of_object(literal, object, words),
+        (Syntax::Call("set" | "frozenset", _), _) => matches!(content, Term::Set(_)),
+        (Syntax::Call(..), _) => matches!(content, Term::Tuple(_) | Term::Map(_)),
         (Syntax::Bare | Syntax::Quoted(_), _) if is_container => false,
         // No text equals a number, although "200" and 200 look alike.
         (Syntax::Quoted(_), _) => matches!(content, Term::Text(_) | Term::Value(_)),
@@ -443,6 +453,22 @@ pub(super) fn has_form_of(literal: &Literal, content: &Term, words: &Vocabulary)
         (Syntax::List(_), _) => matches!(content, Term::List(_)),
         (Syntax::Set(_) | Syntax::Map(_), _) => matches!(content, Term::Set(_) | Term::Map(_)),
     })
+}
+
+/// Returns whether an object of some class could equal a literal that is no number.
+fn has_form_of_object(literal: &Literal, object: &Node, words: &Vocabulary) -> bool {
+    let is_record =
+        object.members.is_empty() && object.fields.iter().all(|(name, _)| !name.is_empty());
+    if !is_record {
+        return true;
+    }
+
+    let word = literal.source;
+    match literal.syntax {
+        Syntax::Call(..) | Syntax::Tuple(_) => true,
+        Syntax::Bare => word == "none" || words.is_class(word.rsplit('.').next().unwrap_or(word)),
+        Syntax::Quoted(_) | Syntax::List(_) | Syntax::Set(_) | Syntax::Map(_) => false,
+    }
 }
 
 /// Returns whether `word`, such as `LEADER` or `Role.LEADER`, names the member `held` of an `Enum`.

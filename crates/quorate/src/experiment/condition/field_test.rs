@@ -169,7 +169,6 @@ impl FieldTest {
             let index = name.parse::<usize>().ok();
             let next = match part {
                 Term::None => return Ok(None),
-                _ if name == "proposer" && dynamic::is_lowest_ballot(part) => return Ok(None),
                 Term::Tuple(elements) => index.and_then(|index| elements.get(index)),
                 // The unnamed fields of a Python object, such as a deque, are not its elements.
                 Term::Node(Node { fields, .. }) => {
@@ -191,7 +190,18 @@ impl FieldTest {
     /// `None` if the tested part does not exist now; then neither `=` nor `!=` is true.
     pub(super) fn apply(&self, content: &Term, words: &Vocabulary) -> Option<Match> {
         let Ok(part) = self.part(content) else { return Some(Match::Unclear) };
-        Some(match (&self.test, part?) {
+        let result = self.apply_to_part(part?, words);
+
+        let is_of_proposer =
+            self.is_dynamic && self.path.last().is_some_and(|name| name == "proposer");
+        if is_of_proposer && content.any(&|term| dynamic::may_lack_proposer(term, words.n)) {
+            return Some(result.min(Match::Unclear));
+        }
+        Some(result)
+    }
+
+    fn apply_to_part(&self, part: &Term, words: &Vocabulary) -> Match {
+        match (&self.test, part) {
             (Test::EqualsDynamic(literal), part) if dynamic::has_hidden_object(part) => {
                 let is_none = matches!(literal.source, "None" | "-");
                 if is_none { Match::No } else { Match::Unclear }
@@ -208,7 +218,7 @@ impl FieldTest {
                 .map_or(Match::Unclear, |order| orders.contains(&order).into()),
             (Test::Has(wanted, name), part) if self.is_dynamic => dynamic::has(part, wanted, name),
             (Test::Has(wanted, _), part) => part.any(&|term| term == wanted).into(),
-        })
+        }
     }
 }
 
