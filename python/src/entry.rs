@@ -11,7 +11,7 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use quorate::CatalogueEntry;
 use quorate::internal::{
-    CALLS_FAIL, ClassLookup, Databases, NamedClasses, OwnBounds, REPEAT_REQUESTS,
+    CALLS_FAIL, Databases, OwnBounds, REPEAT_REQUESTS, WordLookup, WordMeaning,
 };
 use quorate::kernel::{Group, Problem, Requirement, Setup, Value};
 use quorate::problems::{
@@ -169,7 +169,7 @@ pub(crate) fn entry(
     let anonymous: Option<Py<PyAny>> = described.get_item("anonymous")?.extract()?;
     let bounds_met = described.get_item("bounds_met")?.unbind();
     let sqlite_roles = described.get_item("sqlite_roles")?.unbind();
-    let classes_named = described.get_item("classes_named")?.unbind();
+    let meaning_of = described.get_item("meaning_of")?.unbind();
     let declaration: Arc<Declaration> = Arc::new(described.extract()?);
     let subject = Subject { session: Arc::clone(session), declaration: Arc::clone(&declaration) };
 
@@ -215,10 +215,11 @@ pub(crate) fn entry(
     entry.capabilities.has_smaller_cases = declaration.has_smaller_cases;
     entry.words = Some(declaration.words.iter().cloned().collect());
     entry.assigned_words = declaration.assigned_words.iter().cloned().collect();
-    entry.classes = Some(ClassLookup(Arc::new(move |name| {
-        let found = Python::attach(|py| classes_named.call1(py, (name,))?.extract(py));
-        let (derived, parameters) = found.expect("`classes_named` runs no code of the user");
-        NamedClasses { derived, parameters }
+    entry.meanings = Some(WordLookup(Arc::new(move |word| {
+        let found = Python::attach(|py| meaning_of.call1(py, (word,))?.extract(py));
+        let (derived, doubtful, parameters, is_constant) =
+            found.expect("`meaning_of` runs no code of the user");
+        WordMeaning { derived, doubtful, parameters, is_constant }
     })));
     entry.capabilities.declares_faults = declaration.declares_faults;
     // A test of an assignment is about one system, whatever the solution lists.

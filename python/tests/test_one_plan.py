@@ -903,6 +903,12 @@ class Quorum:
     def __init__(self, n):
         self.needed = n // 2 + 1
 
+class Votes:
+    class Ok(Entry): pass
+
+class Commits:
+    class Ok(Quorum): pass
+
 class Task: pass
 
 class Future: pass
@@ -991,6 +997,12 @@ class Node(q.Protocol, n=1, f=0):
         ("None", "Ballot(0, self.me)", "x.proposer = p0", "inconclusive"),
         ("None", "Ballot(1, self.me)", "x = Ballot(1, p0)", "violated"),
         ("None", "Row(term=1)", "x = Row(term=1)", "inconclusive"),
+        ("Vote.NO", "self.x + 1", "x = YES", "inconclusive"),
+        ("None", "Decision.STOP.value", "x = STOP", "inconclusive"),
+        ("None", "Commits and Votes.Ok(1, 1)", "x = Quorum", "inconclusive"),
+        ("'idle'", "Row(term=1)", "x = Row", "inconclusive"),
+        ("'idle'", "self.me", "x = int", "inconclusive"),
+        ("None", "(1, 2)", "x = ((1, 2))", "inconclusive"),
         ("None", "Quorum(3)", "x = Quorum(3)", "inconclusive"),
         ("None", "Future and Task()", "x = Future", "proved"),
         ("None", "Vote and 1", "x = Vote(1)", "inconclusive"),

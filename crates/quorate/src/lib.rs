@@ -89,7 +89,7 @@ mod work;
 /// interface, and may change in any release.
 #[doc(hidden)]
 pub mod internal {
-    pub use quorate_catalogue::{ClassLookup, Databases, NamedClasses, OwnBounds};
+    pub use quorate_catalogue::{Databases, OwnBounds, WordLookup, WordMeaning};
     pub use quorate_checker::network::ROUND_BEYOND_BOUNDS;
 
     pub use crate::ask::{

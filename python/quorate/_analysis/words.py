@@ -9,10 +9,13 @@ from __future__ import annotations
 import enum
 import inspect
 import re
+import sys
 import types
-from typing import Any
+from collections.abc import Mapping
+from typing import Any, NamedTuple
 
 from quorate._analysis.inspection import Inspection
+from quorate._source.places import is_library
 
 
 def words_of(inspection: Inspection) -> list[str]:
@@ -56,22 +59,58 @@ def words_of(inspection: Inspection) -> list[str]:
     return sorted({word for text in texts for word in re.findall(r"\w+", text)})
 
 
-def classes_named(inspection: Inspection, name: str) -> tuple[list[str], list[str] | None]:
-    """Returns what a condition needs to know of the classes that are called `name`.
+class Meaning(NamedTuple):
+    """What a word of a condition stands for in the code, as `WordMeaning` of `registry.rs` has it."""
 
-    That is their names with those of all derived classes, and the parameters of their constructor.
-    The parameters are `None` unless all of these classes evidently have the same.
-    """
-    named = [cls for cls in _with_subclasses([object]) if _name_of(cls) == name]
+    derived: list[str]
+    doubtful: list[str]
+    parameters: tuple[str, ...] | None
+    is_constant: bool
+
+
+def meaning_of(inspection: Inspection, word: str) -> Meaning:
+    """Returns the classes and the constants that are called `word`."""
+    members = _visible_members(inspection)
+    visible = {id(member): member for _, member in members if isinstance(member, type)}
 
     # Libraries have classes of many names, such as `Task`. The handlers' own is the one meant.
-    visible = {id(function.__globals__.get(name)) for function in inspection.functions}
+    named = [cls for cls in _with_subclasses([object]) if _name_of(cls) == word]
     named = [cls for cls in named if id(cls) in visible] or named
+    derived = _with_subclasses(named)
+    names = set(map(_name_of, derived))
+
+    # A state has only the name of a class. And a protocol has instances that do not derive from it.
+    others = {_name_of(visible[key]) for key in visible.keys() - set(map(id, derived))}
+    is_protocol = any(inspect.getattr_static(cls, "_is_protocol", False) for cls in named)
+    doubtful = others if is_protocol else others & names
 
     signatures = set(map(_positional_parameters, named))
     parameters = signatures.pop() if len(signatures) == 1 else None
-    derived = sorted(set(map(_name_of, _with_subclasses(named))))
-    return derived, None if parameters is None else list(parameters)
+
+    constants = [member for name, member in members if name == word]
+    values = [member._value_ if isinstance(member, enum.Enum) else member for member in constants]
+    is_constant = any(isinstance(value, int | float | str) and value != word for value in values)
+    return Meaning(sorted(names), sorted(doubtful), parameters, is_constant)
+
+
+def _visible_members(inspection: Inspection) -> list[tuple[str, Any]]:
+    """Returns the globals of the handlers, with the members of the user's classes and modules."""
+    pending: list[Mapping[str, Any]] = [function.__globals__ for function in inspection.functions]
+    seen = set()
+    members: list[tuple[str, Any]] = []
+    while pending:
+        for name, member in list(pending.pop().items()):
+            members.append((name, member))
+            if not isinstance(member, type | types.ModuleType) or id(member) in seen:
+                continue
+            seen.add(id(member))
+
+            module = sys.modules.get(member.__module__) if isinstance(member, type) else member
+            file = vars(module).get("__file__", "<frozen>") if module else ""
+            if module is sys.modules["__main__"] or not is_library(file or ""):
+                pending.append(vars(member))
+                pending.append(vars(member).get("_member_map_", {}))
+    return members
 
 
 # A metaclass may override the name, the equality and the subclasses of its classes. So these two

@@ -8,7 +8,7 @@ from collections.abc import Callable
 from quorate import _core
 from quorate._analysis.failed_calls import REFUSED, RESET, Reaction
 from quorate._analysis.tables import bits_of
-from quorate._analysis.words import classes_named
+from quorate._analysis.words import meaning_of
 from quorate._api.remote_calls import Reply
 from quorate._check.attempt import Attempt
 from quorate._design.design import Design
@@ -76,7 +76,7 @@ def describe(attempt: Attempt, may_have_ballots: bool) -> dict[str, object]:
         "code_points": design.coverage.points,
         "words": design.words,
         "assigned_words": design.assigned_words,
-        "classes_named": functools.partial(classes_named, design.inspection),
+        "meaning_of": functools.partial(meaning_of, design.inspection),
         # How it is run.
         "driver": attempt.driver,
         "has_smaller_cases": not choices.needs_its_size,

@@ -52,12 +52,14 @@ class TestedFields:
         """Looks for a `del` after which a process has an attribute only from its class."""
         for function in inspection.functions if self.names else []:
             for instruction, _ in instructions(function.__code__):
-                name = instruction.argval
-                if instruction.opname != "DELETE_ATTR" or name not in self.names:
-                    continue
-                if any(_is_class_data(role, name) for role in roles):
-                    problem = f"A condition cannot see the value of {name} after `del`."
-                    self._unseen = f"{problem} Assign that value instead."
+                deleted = {instruction.argval} if instruction.opname == "DELETE_ATTR" else set()
+                if instruction.opname == "LOAD_GLOBAL" and instruction.argval == "delattr":
+                    deleted = self.names
+
+                for name in sorted(deleted & self.names):
+                    if any(_is_class_data(role, name) for role in roles):
+                        problem = f"A condition cannot see the value of {name} after `del`."
+                        self._unseen = f"{problem} Assign that value instead."
 
     def note_missed_state(self) -> None:
         """Records that a tested attribute has changed twice within a step of replayed code."""

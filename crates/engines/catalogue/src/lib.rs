@@ -25,7 +25,7 @@ pub use capabilities::Capabilities;
 pub use configured_protocol::ConfiguredProtocol;
 pub use proposal_workload::{ProposalSource, ProposalWorkload, requests};
 pub use registry::{
-    Catalogue, CatalogueEntry, ClassLookup, CodePoint, ConfigureFn, Databases, NamedClasses,
-    OwnBounds, ProtocolFactories, RunnerFactory,
+    Catalogue, CatalogueEntry, CodePoint, ConfigureFn, Databases, OwnBounds, ProtocolFactories,
+    RunnerFactory, WordLookup, WordMeaning,
 };
 pub use rounds::{ConfiguredRounds, run};

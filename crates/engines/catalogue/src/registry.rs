@@ -74,7 +74,7 @@ pub struct CatalogueEntry {
     /// The words that its code can assign to a field, for each field that gets only constants.
     pub assigned_words: Arc<[(String, Vec<String>)]>,
     /// The hierarchy of its classes, if its language has inheritance.
-    pub classes: Option<ClassLookup>,
+    pub meanings: Option<WordLookup>,
     /// The SQL databases that its runs use, if they may use any.
     pub databases: Option<Databases>,
     /// For a protocol whose own code bounds its runs: which of those bounds the runs have met.
@@ -94,22 +94,26 @@ impl std::fmt::Debug for OwnBounds {
     }
 }
 
-/// The classes that have one name.
+/// What a word stands for in the code of a protocol without declared types.
 #[derive(Clone, Debug)]
-pub struct NamedClasses {
-    /// That name if there is such a class, and the names of all classes derived from one.
+pub struct WordMeaning {
+    /// The word if there is such a class, and the names of all classes derived from one.
     pub derived: Vec<String>,
+    /// The names of classes whose objects may or may not be instances of such a class.
+    pub doubtful: Vec<String>,
     /// The positional parameters of their constructor, if those are known.
     pub parameters: Option<Vec<String>>,
+    /// Whether it names a constant or a member of an `Enum` that stands for a number or another text.
+    pub is_constant: bool,
 }
 
-/// A function that finds the classes of some name.
+/// A function that finds what a word stands for.
 #[derive(Clone)]
-pub struct ClassLookup(pub Arc<dyn Fn(&str) -> NamedClasses + Send + Sync>);
+pub struct WordLookup(pub Arc<dyn Fn(&str) -> WordMeaning + Send + Sync>);
 
-impl std::fmt::Debug for ClassLookup {
+impl std::fmt::Debug for WordLookup {
     fn fmt(&self, out: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        out.write_str("ClassLookup")
+        out.write_str("WordLookup")
     }
 }
 
@@ -219,7 +223,7 @@ impl CatalogueEntry {
             guarantees: Arc::default(),
             words: None,
             assigned_words: Arc::default(),
-            classes: None,
+            meanings: None,
             databases: None,
             own_bounds: None,
             capabilities: Capabilities::USER,

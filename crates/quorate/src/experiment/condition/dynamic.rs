@@ -150,6 +150,14 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
         }
         (Syntax::Quoted(_), _) => Match::No,
 
+        // In Python `(1)` is the element itself, but its author may have meant `(1,)`.
+        (Syntax::Tuple(items), _)
+            if items.len() == 1
+                && !literal.source.ends_with(",)")
+                && !matches!(content, Term::Tuple(terms) if terms.len() == 1) =>
+        {
+            equal(&items[0], content).min(Match::Unclear)
+        }
         (Syntax::Tuple(items), Term::Tuple(terms)) | (Syntax::List(items), Term::List(terms)) => {
             let pairs = items.iter().zip(terms).map(|(item, term)| equal(item, term));
             all(pairs).min((items.len() == terms.len()).into())
@@ -193,10 +201,6 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
             Match::from(terms.first() == Some(&Term::Text((*name).into()))).min(Match::Unclear)
         }
 
-        // In Python `(1)` is the element itself, but its author may have meant `(1,)`.
-        (Syntax::Tuple(items), _) if items.len() == 1 && !literal.source.ends_with(",)") => {
-            equal(&items[0], content).min(Match::Unclear)
-        }
         (Syntax::Call("dict" | "defaultdict" | "Counter" | "OrderedDict", _), Term::Node(_)) => {
             Match::Unclear
         }
@@ -249,7 +253,7 @@ fn arguments_by_field<'l>(
     }
 
     // The fields of an object need not be in the order of its constructor's parameters.
-    let parameters = words.classes.get(class)?.parameters.as_ref()?;
+    let parameters = words.meanings.get(class)?.parameters.as_ref()?;
     let parameters = Vec::from_iter(parameters.iter().map(String::as_str));
     let arguments = in_field_order(given, &parameters).filter(|_| given.len() == fields.len())?;
     let argument_of = |field| Some(arguments[parameters.iter().position(|name| name == field)?]);
@@ -267,8 +271,13 @@ pub(super) fn enum_of(members: &[&'static str]) -> (&'static str, Vec<&'static s
 /// an `Enum`, a class, a text or a number.
 fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
     let value = words.named_value(word);
-    let is_path = word.contains('.') && number(word).is_none() && value.is_none();
+    let is_constant = word.contains('.') || words.is_constant(word);
+    let is_path = is_constant && number(word).is_none() && value.is_none();
     if let Some((round, proposer)) = ballot_parts(content) {
+        // A class of the user may have the name and the fields of the package's.
+        if word != "Ballot" && words.is_subclass("Ballot", word) {
+            return Match::Yes;
+        }
         return ballot_equals(word, (round, proposer), words.n);
     }
     match content {
@@ -277,7 +286,8 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
         Term::None if word == "none" => Match::Unclear,
         // Where values are called by other numbers than their own, a number may mean either.
         Term::Value(content) if words.has_misleading_numbers() => {
-            Match::from(word == content.to_string()).min(Match::Unclear)
+            let is_float = matches!(number(word), Some(Term::Float(_)));
+            Match::from(is_float || word == content.to_string()).min(Match::Unclear)
         }
         // `Role.LEADER` may be a member of an `IntEnum`, or a constant that stands for anything.
         Term::Int(_) | Term::Float(_) | Term::Bool(_) | Term::Value(_) | Term::Process(_)
@@ -290,6 +300,8 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
             member_equals(word, name, members)
         }
         Term::Node(object) => object_equals(word, object, words),
+        // A `Counter` and a `TypedDict` are kept as plain dicts.
+        Term::Map(_) if words.is_class(word) => Match::Unclear,
         // The name of a built-in class may also be a text, as in `operation = set`.
         _ if is_of_built_in_class(content, word) && *content != Term::Text(word.into()) => {
             Match::Unclear
@@ -323,6 +335,9 @@ fn object_equals(word: &str, object: &Node, words: &Vocabulary) -> Match {
     }
 
     let class = word.rsplit('.').next().unwrap_or(word);
+    if words.is_doubtful(object.name, class) {
+        return Match::Unclear;
+    }
     if words.is_subclass(object.name, class) {
         return Match::Yes;
     }
@@ -338,7 +353,9 @@ fn is_of_built_in_class(content: &Term, word: &str) -> bool {
     matches!(
         (content, word),
         (Term::Bool(_), "bool")
-            | (Term::Int(_), "int")
+            | (Term::Int(_) | Term::Bool(_) | Term::Process(_) | Term::Value(_), "int")
+            | (Term::Process(_), "Process")
+            | (Term::Value(_), "Value")
             | (Term::Float(_), "float")
             | (Term::Text(_), "str")
             | (Term::Tuple(_), "tuple")

@@ -25,7 +25,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, OnceLock, PoisonError};
 
-use quorate_catalogue::{CatalogueEntry, ClassLookup};
+use quorate_catalogue::{CatalogueEntry, WordLookup};
 use quorate_kernel::any::{Facts, FieldLookup, Truth};
 use quorate_kernel::{Form, Process, ProcessSet, Style};
 use quorate_trace::text::{hint, split_outside};
@@ -122,11 +122,11 @@ impl Condition {
         fields: &InitialFields,
     ) -> Result<Self> {
         let name: &'static str = name.to_owned().leak();
-        let mut words = Vocabulary { n, values: values.to_vec(), classes: BTreeMap::new() };
-        if let Some(ClassLookup(classes_named)) = &protocol.classes {
+        let mut words = Vocabulary { n, values: values.to_vec(), meanings: BTreeMap::new() };
+        if let Some(WordLookup(meaning_of)) = &protocol.meanings {
             let named = name.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
             let named = BTreeSet::from_iter(named.filter(|word| !word.is_empty()));
-            words.classes.extend(named.into_iter().map(|word| (word.into(), classes_named(word))));
+            words.meanings.extend(named.into_iter().map(|word| (word.into(), meaning_of(word))));
         }
 
         let mut clauses = Vec::new();

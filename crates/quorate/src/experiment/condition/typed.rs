@@ -10,7 +10,7 @@
 
 use std::collections::BTreeMap;
 
-use quorate_catalogue::NamedClasses;
+use quorate_catalogue::WordMeaning;
 use quorate_kernel::{DataType, NamedType, Process, Term, Value, Variant};
 use quorate_trace::text::hint;
 
@@ -24,20 +24,31 @@ pub(super) struct Vocabulary {
     pub(super) n: u16,
     /// The name of each value.
     pub(super) values: Vec<String>,
-    /// For each word of a condition, the classes of that name.
-    pub(super) classes: BTreeMap<String, NamedClasses>,
+    /// For each word of a condition, what it stands for in the code.
+    pub(super) meanings: BTreeMap<String, WordMeaning>,
 }
 
 impl Vocabulary {
     /// Returns true if a word of the condition is the name of a class.
     pub(super) fn is_class(&self, word: &str) -> bool {
-        self.classes.get(word).is_some_and(|named| !named.derived.is_empty())
+        self.meanings.get(word).is_some_and(|named| !named.derived.is_empty())
+    }
+
+    /// Returns true if a word is the name of a constant that stands for other data.
+    pub(super) fn is_constant(&self, word: &str) -> bool {
+        self.meanings.get(word).is_some_and(|meaning| meaning.is_constant)
+    }
+
+    /// Returns true if the name of a class does not tell whether its objects are of the class `base`.
+    pub(super) fn is_doubtful(&self, class: &str, base: &str) -> bool {
+        let meaning = self.meanings.get(base);
+        meaning.is_some_and(|meaning| meaning.doubtful.iter().any(|name| name == class))
     }
 
     /// Returns true if a class is the class `base`, or is derived from it.
     pub(super) fn is_subclass(&self, class: &str, base: &str) -> bool {
-        let is_derived = |named: &NamedClasses| named.derived.iter().any(|name| name == class);
-        class == base || self.classes.get(base).is_some_and(is_derived)
+        let is_derived = |named: &WordMeaning| named.derived.iter().any(|name| name == class);
+        class == base || self.meanings.get(base).is_some_and(is_derived)
     }
 
     /// Returns the value that has this name.
