@@ -753,7 +753,7 @@ def test_a_word_counts_only_if_the_code_can_assign_it_to_the_field(statement, wo
     [
         ("role = p7", 2, "no process p7"),
         ("role = Node.BOSS", 2, "may or may not mean"),
-        ("pair = (LEADER, 1)", 20, "no such word"),
+        ("pair = (LEADER, 1)", 2, "Write the operand in that form"),
         ("first = none", 2, "Assign it to self.first in start"),
         ("seen = vote", 20, "another type"),
         ("seen = (vote,)", 20, "another type"),
@@ -904,7 +904,7 @@ class Quorum:
         self.needed = n // 2 + 1
 
 class Votes:
-    class Ok(Entry): pass
+    class Ok: pass
 
 class Commits:
     class Ok(Quorum): pass
@@ -999,7 +999,7 @@ class Node(q.Protocol, n=1, f=0):
         ("None", "Row(term=1)", "x = Row(term=1)", "inconclusive"),
         ("Vote.NO", "self.x + 1", "x = YES", "inconclusive"),
         ("None", "Decision.STOP.value", "x = STOP", "inconclusive"),
-        ("None", "Commits and Votes.Ok(1, 1)", "x = Quorum", "inconclusive"),
+        ("None", "Commits and Votes.Ok()", "x = Quorum", "inconclusive"),
         ("'idle'", "Row(term=1)", "x = Row", "inconclusive"),
         ("'idle'", "self.me", "x = int", "inconclusive"),
         ("None", "(1, 2)", "x = ((1, 2))", "inconclusive"),
