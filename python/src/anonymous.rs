@@ -7,7 +7,9 @@ use std::sync::Arc;
 use pyo3::prelude::*;
 use quorate::kernel::Setup;
 use quorate::threshold::voting::AnonymousCode;
-use quorate::threshold::voting::machine::{Answer, Event, Machine, Pattern, Reply, Variable};
+use quorate::threshold::voting::machine::{
+    Answer, Datum, Event, Machine, OwnRequirement, Pattern, Reply, Variable,
+};
 
 use crate::declaration::is_of_model;
 use crate::session::{Session, announced};
@@ -18,6 +20,7 @@ struct PythonMachine {
     session: Arc<Session>,
     machine: Py<PyAny>,
     value_count: u8,
+    own_requirements: Vec<OwnRequirement>,
 }
 
 impl PythonMachine {
@@ -41,6 +44,10 @@ impl Machine for PythonMachine {
         self.value_count
     }
 
+    fn own_requirements(&self) -> Vec<OwnRequirement> {
+        self.own_requirements.clone()
+    }
+
     fn run(&mut self, event: &Event, answers: &[Answer]) -> Reply {
         let Some(text) = self.call("run", &serde_json::json!([event, answers])) else {
             return Reply::Refuses(STOPPED.into());
@@ -49,14 +56,24 @@ impl Machine for PythonMachine {
         serde_json::from_str(&text).unwrap_or_else(|error| Reply::Refuses(error.to_string()))
     }
 
-    fn describe(&mut self, pattern: Pattern, ballots: &[&str]) -> String {
-        self.call("describe", &serde_json::json!([pattern, ballots])).unwrap_or_default()
+    fn is_at_most(&mut self, order: u32, low: &Datum, high: &Datum) -> Result<bool, String> {
+        let text =
+            self.call("is_at_most", &serde_json::json!([order, low, high])).ok_or(STOPPED)?;
+        serde_json::from_str(&text).expect("the reply is a `Result`")
+    }
+
+    fn describe(&mut self, pattern: Pattern, ballots: &[&str], names: &[bool]) -> String {
+        self.call("describe", &serde_json::json!([pattern, ballots, names])).unwrap_or_default()
     }
 }
 
 /// Returns the code that gets a machine by calling `make` with the number of values and the
-/// settings. If the class can have none, `make` returns the reason.
-pub(crate) fn anonymous_code(session: Arc<Session>, make: Py<PyAny>) -> AnonymousCode {
+/// settings. If the class can have none, `make` returns the reason. `own` has the
+/// own requirements of those machines, as JSON.
+pub(crate) fn anonymous_code(session: Arc<Session>, make: Py<PyAny>, own: &str) -> AnonymousCode {
+    let own: Vec<OwnRequirement> = serde_json::from_str(own).expect("`claims.py` has written them");
+    let own_requirements = own.iter().map(|requirement| requirement.name.clone()).collect();
+
     let machine = move |setup: &Setup, _, _| -> Result<Box<dyn Machine>, String> {
         let value_count = u8::try_from(setup.domain.size).map_err(|_| "it has too many values")?;
         let mut settings = setup.settings.clone();
@@ -64,10 +81,19 @@ pub(crate) fn anonymous_code(session: Arc<Session>, make: Py<PyAny>) -> Anonymou
 
         let made = session.call(|py| {
             let made = make.bind(py).call1((value_count, settings))?;
-            Ok(made.extract::<String>().map_or_else(|_| Ok(made.unbind()), Err))
+            if let Ok(why) = made.extract::<String>() {
+                return Ok(Err(why));
+            }
+            let takes_inputs: bool = made.getattr("takes_inputs")?.extract()?;
+            Ok(Ok((made.unbind(), takes_inputs)))
         });
-        let machine = made.ok_or(STOPPED)??;
-        Ok(Box::new(PythonMachine { session: Arc::clone(&session), machine, value_count }))
+        let (machine, takes_inputs) = made.ok_or(STOPPED)??;
+        Ok(Box::new(PythonMachine {
+            session: Arc::clone(&session),
+            machine,
+            value_count: if takes_inputs { value_count } else { 0 },
+            own_requirements: own.clone(),
+        }))
     };
-    AnonymousCode { machine: Arc::new(machine) }
+    AnonymousCode { machine: Arc::new(machine), own_requirements }
 }

@@ -227,6 +227,7 @@ pub(crate) fn entry(
     entry.capabilities.lacks_source = declaration.lacks_source;
     entry.capabilities.gives_up_after_failed_calls = !declaration.catches_failed_calls;
     entry.code.symbolic = extract.map(|extract| symbolic_code(Arc::clone(session), extract));
-    entry.code.anonymous = anonymous.map(|make| anonymous_code(Arc::clone(session), make));
+    let claims: String = described.get_item("claims")?.extract()?;
+    entry.code.anonymous = anonymous.map(|make| anonymous_code(Arc::clone(session), make, &claims));
     Ok(entry)
 }

@@ -58,10 +58,16 @@ class Process:
         self.run.highest_round = max(self.run.highest_round, drawn[0])
         return drawn
 
+    def epoch_above(self, ballot):
+        return Ballot((self.ballot_above(ballot)[0], -1))
+
 
 def simulated_class(source):
     """Returns the last class of a source, as a subclass of `Process`."""
-    names = {"q": types.SimpleNamespace(Protocol=Process, durable=Durable, Ballot=Ballot)}
+    names = {
+        "q": types.SimpleNamespace(Protocol=Process, durable=Durable, Ballot=Ballot, Value=int),
+        "__name__": __name__,
+    }
     exec(source.replace("import quorate as q", ""), names)
     return [thing for thing in names.values() if isinstance(thing, type)][-1]
 
@@ -82,20 +88,23 @@ class Run:
         self.broken = set()
         self.proposed, self.decided = set(), set()
         self.highest_round = 0
+        #: In an election, the first leader of each term.
+        self.leaders = {}
         #: A message is `(sender, receiver, content)`. An old one may arrive at any time.
         self.in_flight, self.old = [], []
         #: The waves of messages in the episodes of each leader.
         self.waves = [[] for _ in range(n)]
         self.processes = [self.boot(me, first_values(cls), False) for me in range(n)]
 
-    def play(self):
+    def play(self, has_turns=True):
         """Plays the whole run, and returns the requirements that it breaks."""
         noise = self.random.choice([0, 0.05, 0.2, 0.5])
         leaders = self.random.sample(range(self.n), min(self.n, self.random.randint(2, 4)))
         for _ in range(self.random.randint(0, 10)):
             self.episode(self.random.choice(leaders), noise)
 
-        self.settle()
+        if has_turns:
+            self.settle()
         return self.broken
 
     def step(self, process, handler, *arguments):
@@ -104,6 +113,10 @@ class Run:
         except Exception:
             self.broken.add("no-exception")
         self.observe(process)
+
+        if getattr(process, "state", None) == "leader":
+            if self.leaders.setdefault(process.current_term, process.me) != process.me:
+                self.broken.add("election-safety")
 
     def boot(self, me, disk, has_input):
         process = self.cls()
@@ -126,7 +139,7 @@ class Run:
 
     def give_input(self, me, value=None):
         process = self.processes[me]
-        if process.has_input:
+        if process.has_input or not hasattr(process, "on_input"):
             return
 
         if value is None:

@@ -10,7 +10,7 @@ import quorate as q
 from quorate._api.step import Step
 from quorate._check.loading import load
 from quorate._check.subject import Subject
-from quorate._proofs.anonymous import _Step
+from quorate._proofs import anonymous
 
 RIGHT = ROOT / "python" / "tests" / "cases" / "termination" / "right.py"
 
@@ -156,11 +156,14 @@ NOT_ANONYMOUS = {
         "no short formula",
         (QUORUM, "len(self.heard) > self.n * 0.51"),
     ),
-    "reports are kept by sender": (
-        "keep only the highest reported vote",
+    "a dict by sender is no attribute": (
+        "uses a process as a key",
         ("self.heard.add(sender)", "self.heard.add(sender); {sender: None}"),
     ),
-    "a process counts itself": ("counts self.me", (PREPARE, f"{PREPARE}; self.heard.add(self.me)")),
+    "a process counts a number": (
+        "counts something other",
+        (PREPARE, f"{PREPARE}; self.heard.add(0)"),
+    ),
     "a call past the class sends an accept, and its error is caught": (
         "through self or super()",
         attempt('q.Protocol.broadcast(self, ("accept", self.mine, self.wish))'),
@@ -248,7 +251,7 @@ def test_a_state_that_a_search_refuses_is_refused(write, statement, reason):
     machine = machine_of(
         write, ("        if self.chosen is not None:", f"        {statement}\n        if False:")
     )
-    nothing = {"Datum": machine.patterns.datum(None, "nothing")}
+    nothing = {"Datum": machine.program.patterns.datum(None, "nothing")}
     reply = json.loads(machine.run(json.dumps(["Boot", [nothing, nothing]])))
     assert reason in reply["Refuses"]
 
@@ -256,7 +259,7 @@ def test_a_state_that_a_search_refuses_is_refused(write, statement, reason):
 def test_no_method_of_protocol_mistakes_the_step_of_the_proof_for_its_own():
     """Both had `effects`, so `Protocol.broadcast` raised an error that a handler could catch."""
     ordinary = Step(types.SimpleNamespace(classes=[], n=0), "start", 0, ())
-    common = set(dir(ordinary)) & set(dir(_Step(None, [], False)))
+    common = set(dir(ordinary)) & set(dir(anonymous.Step(None, [], False)))
     assert {name for name in common if not name.startswith("__")} == {"read_size"}
 
 

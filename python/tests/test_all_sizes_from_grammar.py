@@ -42,10 +42,20 @@ def ballots_in(thing):
     return set()
 
 
+def content_text(content, c):
+    """Writes a variable as a certificate does, if the marked ballot is c."""
+    ballots = sorted(ballots_in(content))
+    below = [ballot for ballot in ballots if ballot < c]
+    names = dict(zip(reversed(below), "bazy", strict=False))
+    names |= dict(zip([ballot for ballot in ballots if ballot > c], "degh", strict=False))
+    return text(content, {**names, c: "c"})
+
+
 def text(thing, ballots):
-    """Writes data as a certificate does. `ballots` has those of the whole state, in order."""
     if isinstance(thing, Ballot):
-        return f"b{ballots.index(thing) + 1}" if thing else "none"
+        return ballots[thing] if thing else "none"
+    if isinstance(thing, dict) and any(type(key) is int for key in thing):
+        return "{...: ...}"
     if isinstance(thing, set):
         return "{...}" if thing else "set()"
     if isinstance(thing, tuple):
@@ -72,11 +82,15 @@ class Listing:
             if name not in self.first_values or content != self.first_values[name]:
                 parts[self.part_of.get(name, 0)][name] = content
 
-        for part, listed in zip(parts, self.states, strict=True):
-            ballots = sorted(ballots_in(tuple(part.values())))
-            state = frozenset((name, text(content, ballots)) for name, content in part.items())
-            if state not in listed:
-                self.missing.add(state)
+        # Any ballot may be the marked one, also one that lies between those of the process.
+        ballots = ballots_in(tuple(variables.values()))
+        for c in [*ballots, *((*ballot, 0) for ballot in ballots), (0, 0)]:
+            for part, listed in zip(parts, self.states, strict=True):
+                state = frozenset(
+                    (name, content_text(content, c)) for name, content in part.items()
+                )
+                if state not in listed:
+                    self.missing.add(state)
 
 
 def certified_parts(cls, proved, folder):

@@ -77,14 +77,19 @@ impl CertificateFile {
         #[derive(Deserialize)]
         struct Asked {
             question: Question,
+            all_sizes: Option<serde::de::IgnoredAny>,
         }
 
         let format = Format::of(text).map_err(|error| refused(path, error))?;
         format.check(path, SCHEMA, VERSION)?;
         if format.version < VERSION {
-            let Asked { question } =
+            let Asked { question, all_sizes } =
                 serde_json::from_str(text).map_err(|error| refused(path, error))?;
-            return Ok(Saved::Outdated(Box::new(question.bare().method(Method::Check))));
+
+            // Version 2 differs only in the proof for all sizes.
+            if format.version < 2 || all_sizes.is_some() {
+                return Ok(Saved::Outdated(Box::new(question.bare().method(Method::Check))));
+            }
         }
 
         let file: Self = serde_json::from_str(text).map_err(|error| refused(path, error))?;

@@ -11,7 +11,7 @@ use crate::question::Question;
 
 /// The name of the format.
 pub const SCHEMA: &str = "quorate/ballots-certificate";
-pub(crate) const VERSION: u32 = 2;
+pub(crate) const VERSION: u32 = 3;
 
 /// A certificate, with the question that it answers.
 #[derive(Debug, Serialize, Deserialize)]

@@ -8,7 +8,7 @@ The proof needs handlers that treat all processes alike:
 
 - Reply to the sender, or broadcast. A broadcast reaches this process too.
 - Count senders in a set, and compare its len with a formula in self.n.
-- Keep only the highest vote that was reported so far, and no dict of all reports.
+- Keep the highest vote that was reported so far, or take the `max` of a dict by sender.
 - Draw each ballot with self.ballot_above(ballot), on an input or a timer.
 
 `quorate check FILE --all-sizes -v` prints the proof, or the smallest group that breaks.

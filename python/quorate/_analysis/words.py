@@ -60,7 +60,7 @@ def words_of(inspection: Inspection) -> list[str]:
 
 
 class Meaning(NamedTuple):
-    """What a word of a condition stands for in the code, as `WordMeaning` of `registry.rs` has it."""
+    """What a word stands for in the code, as `WordMeaning` of `registry.rs` has it."""
 
     derived: list[str]
     doubtful: list[str]

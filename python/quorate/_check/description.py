@@ -12,12 +12,12 @@ from quorate._analysis.words import meaning_of
 from quorate._api.remote_calls import Reply
 from quorate._check.attempt import Attempt
 from quorate._design.design import Design
-from quorate._design.replayed_roles import REPLAY_SETTINGS
+from quorate._design.replayed_roles import NEW_BALLOTS, REPLAY_SETTINGS
 from quorate._design.role_classes import RoleClass
 from quorate._execution.evaluator import Evaluator
 from quorate._execution.runtime import Runtime
-from quorate._proofs.anonymous import Machine, machine
 from quorate._proofs.automaton import automaton
+from quorate._proofs.machine import Machine, machine, own_requirements
 
 
 def describe(attempt: Attempt, may_have_ballots: bool) -> dict[str, object]:
@@ -27,6 +27,7 @@ def describe(attempt: Attempt, may_have_ballots: bool) -> dict[str, object]:
 
     roles = [_role(attempt.runtime, role) for role in design.all_roles]
     lemmas = [evaluator for evaluator in attempt.evaluators if evaluator.predicate.kind == "lemma"]
+    anonymous = _anonymous(design, may_have_ballots)
     bits = bits_of(design.variables)
     return {
         "name": design.name,
@@ -92,7 +93,8 @@ def describe(attempt: Attempt, may_have_ballots: bool) -> dict[str, object]:
         "tables": sum(bits[name] for name in design.tables.names),
         "is_separable": design.is_separable and not choices.needs_whole_processes,
         "automaton": functools.partial(automaton, attempt.runtime) if design.only_counts else None,
-        "anonymous": _anonymous(design, may_have_ballots),
+        "anonymous": anonymous,
+        "claims": own_requirements(design) if anonymous else "[]",
     }
 
 
@@ -114,6 +116,7 @@ def _failed_replies(runtime: Runtime) -> list[_core.Frozen]:
 
 def _anonymous(design: Design, may_have_ballots: bool) -> Callable[..., Machine | str] | None:
     """Returns what makes the machine of a proof for all sizes, which says itself what it lacks."""
-    if design.in_rounds or not (may_have_ballots or "ballot_above" in design.inspection.attributes):
+    draws = any(name in design.inspection.attributes for name in NEW_BALLOTS)
+    if design.in_rounds or not (may_have_ballots or draws):
         return None
     return lambda values, settings: machine(design, values, design.parameter_values(settings))

@@ -1,207 +1,134 @@
-"""Runs the handlers of a class for the proof for all sizes and ballots (decision 0079).
+"""One step of a class in the proof for all sizes and ballots (decision 0079).
 
-`Machine` is the trait of that name in `machine.rs`, with all data as JSON. A step runs on an
-instance of a subclass, which asks the prover for each attribute when it is first read. It gets
-stand-ins for names, sizes and sets (`stand_ins.py`), so a class needs no change for this proof.
+The step runs on an instance of a subclass, whose attributes and methods go to a `Step`. That asks
+the prover for what the handler reads, and records what it does.
 """
 
 from __future__ import annotations
 
-import ast
-import builtins
-import contextlib
-import dataclasses
 import enum
-import inspect
 import itertools
-import json
-import operator
 import sys
-import traceback
 import types
 from collections.abc import Iterable, Iterator
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
-from quorate._api.ballots import Ballot, hiding_numbers
+from quorate._api.ballots import Ballot
 from quorate._api.classes import Protocol, given
 from quorate._api.instants import TIMER_MS_MAX, timer_ms
 from quorate._api.problems import as_value
 from quorate._api.roles import Constant
 from quorate._api.values import Value
 from quorate._design.design import Design
-from quorate._errors import Cancelled, ProtocolError
-from quorate._proofs.patterns import UNSET, Datum, Patterns, Seen, ballot_of, number_of
+from quorate._proofs import maxima
+from quorate._proofs.claims import Agreement, claims_of
+from quorate._proofs.patterns import UNSET, Datum, Patterns, Seen, ballot_of
 from quorate._proofs.stand_ins import (
     EACH,
     ME,
-    SENDER,
+    PARTIES,
     Dialogue,
     Interrupted,
+    Name,
     Number,
-    Voters,
     dialogue,
-    length,
 )
-from quorate._source.bytecode import instructions, own_instructions
-from quorate._source.files_and_cells import MissingSource, source_of_file
+from quorate._proofs.syntax import assigns_new_dict, check_loop, dicts_by_sender, holders_of_literal
+from quorate._proofs.voters import Reports, Voters, number_of
 from quorate._source.places import Place, caller
 
-#: The nodes of an expression that changes nothing, unless it runs a function of the user.
-#: A subscript is not among them. It may add a key to a `defaultdict`, which a loop without any
-#: round would not.
-_PLAIN_NODES = (
-    *(ast.Name, ast.Constant, ast.Attribute, ast.Load, ast.keyword),
-    *(ast.Tuple, ast.List, ast.Dict),
-)
-
-#: The instructions with which a `try` or a `with` can catch an exception, in any version of Python.
-_CATCHING = ("PUSH_EXC_INFO", "SETUP_FINALLY", "SETUP_WITH")
-
-#: The methods that `_lazy_subclass` replaces, so that those of the user would never run.
-_ATTRIBUTE_HOOKS = ("__getattribute__", "__setattr__", "__delattr__")
+#: An instruction of some code.
+_Site = tuple[types.CodeType, str, int]
 
 
-def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | str:
-    """Returns the machine of a class, or a clause that says why it can have none."""
-    if design.has_tasks or design.members.actions:
-        return "it has actions or handlers that wait; write it with on_message and on_timer"
-    if not design.members.has_inputs:
-        return "it has no on_input"
-
-    for name in _ATTRIBUTE_HOOKS:
-        hook = getattr(design.cls, name)
-        if hook is not getattr(object, name):
-            where = f"line {hook.__code__.co_firstlineno}" if inspect.isfunction(hook) else "it"
-            return f"{where} defines {name}, which this proof would skip; use a property"
-    if not design.variables or design.inspection.needs_exact_types:
-        return "it inspects itself or its data, as with type(x); use plain attributes"
-
-    for name in design.variables:
-        member = inspect.getattr_static(design.cls, name, None)
-        if hasattr(type(member), "__set__") and not isinstance(member, property | Constant):
-            return f"self.{name} is a descriptor, which may keep state out of sight; use a property"
-
-    for function in design.inspection.functions:
-        line = _line_of_identity_test(function.__code__, function.__globals__)
-        if line:
-            return f"line {line} compares two objects by their identity; write =="
-
-    try:
-        return Machine(design, values, settings)
-    except Interrupted:
-        return str((dialogue().interruption or {})["Refuses"])
+def _site(frame: types.FrameType) -> _Site:
+    # Code from two files may be equal.
+    return frame.f_code, frame.f_code.co_filename, frame.f_lasti
 
 
-def _line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int | None:
-    """Returns a line that may test the identity of a name or a size, which no stand-in notices."""
-    # The object that was loaded last, if that is known. An `int` stands for an unknown one.
-    loaded: Any = 0
-    operation = ""
-    for instruction, (_, line) in own_instructions(code):
-        previous, operation, operand = operation, instruction.opname, instruction.argval
-        if operation == "IS_OP" and type(loaded) is not bool and isinstance(loaded, int):
-            if not isinstance(loaded, enum.Enum):
-                return line
+class Envelope(NamedTuple):
+    """A message of a class with roles, and the roles of its sender and of its receivers."""
 
-        if operation == "LOAD_COMMON_CONSTANT" and previous == "COPY":
-            # From 3.14 on, this is the hidden test that `all` or `any` is the built-in function.
-            loaded = None
-        elif operation in ("LOAD_CONST", "LOAD_COMMON_CONSTANT"):
-            loaded = operand
-        elif operation == "LOAD_GLOBAL":
-            loaded = module.get(operand, getattr(builtins, operand, 0))
-        elif operation in ("LOAD_ATTR", "LOAD_METHOD") and isinstance(
-            loaded, type | types.ModuleType
-        ):
-            loaded = getattr(loaded, operand, 0)
-        else:
-            loaded = 0
-        if any(loaded is function for function in (id, operator.is_, operator.is_not)):
-            return line
-
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
-            if inner := _line_of_identity_test(constant, module):
-                return inner
-    return None
+    sender: str
+    receiver: str
+    content: Any
 
 
-def _check_loop(frame: types.FrameType) -> None:
-    """Refuses a frame, unless it begins a loop over processes that leaves no trace but messages."""
-    file = frame.f_code.co_filename
-    function, loop = _loop_at(file, frame.f_lineno)
-    if not (function and loop and _only_sends(loop, frame.f_globals)):
-        dialogue().refuse("does more with all processes than send; write self.broadcast")
+class Program:
+    """What all steps of a class have in common."""
 
-    # After the loop, its variable tells who came last, and whether there was anybody.
-    variable = ast.unparse(loop.target)
-    harmless: set[ast.AST] = set()
-    for node in ast.walk(function):
-        if isinstance(node, ast.For) and _only_sends(node, frame.f_globals):
-            if ast.unparse(node.target) == variable:
-                harmless.update(ast.walk(node))
+    def __init__(self, design: Design, values: int, settings: dict[str, Any]) -> None:
+        self.design = design
+        self.is_own = design.inspection.is_own
+        self.values = values
+        self.parameters = {id(design.constants[name]): value for name, value in settings.items()}
+        self.claims = claims_of(design)
+        self.dicts_by_sender = dicts_by_sender(design.inspection.functions)
+        self.patterns = Patterns()
+        self.unset = self.patterns.datum(UNSET, "nothing")
 
-    for node in ast.walk(function):
-        if isinstance(node, ast.Name) and node not in harmless:
-            reads_all_variables = node.id in ("locals", "vars", "dir")
-            if node.id == variable or reads_all_variables:
-                why = f"may use {variable} outside its loop over processes; write self.broadcast"
-                dialogue().refuse(why, (file, node.lineno))
+        #: The objects that the state must not hold, because a copy would hide that they are shared.
+        self.shared: Seen = {}
+        for address, (thing, use) in design.inspection.shared.items():
+            self.shared[address] = thing, f"all processes share, as {use.name}; make a new one"
 
+        #: What the source has shown of the loops over processes, of the literals and the new dicts
+        #: that go into attributes, and of the calls of `values()`.
+        self.plain_loops: set[Place] = set()
+        self.holders: dict[_Site, set[str]] = {}
+        self.new_dicts: dict[_Site, bool] = {}
+        self.order_indices: dict[_Site, int] = {}
+        self.orders: list[maxima.Order] = []
 
-def _loop_at(file: str, line: int) -> tuple[ast.FunctionDef | None, ast.For | None]:
-    """Returns the innermost function with a loop that begins in a line, and that loop."""
-    try:
-        tree = source_of_file(file).tree
-    except MissingSource:
-        return None, None
+        #: Each variable as `machine.rs` has it, and the name of each timer by its index.
+        self.variables: list[dict[str, Any]] = []
+        self.timers: dict[int, Datum] = {}
+        self.role_names = [role.name for role in design.all_roles]
+        self.role_variable = self.declare("(role)", "Role") if design.roles else None
+        #: For each role, the index of each of its attributes.
+        self.attributes: list[dict[str, int]] = []
+        for role in design.all_roles:
+            prefix = f"{role.name}." if design.roles else ""
+            indices = {}
+            for name in design.variables:
+                if not isinstance(getattr(role.cls, name, None), property | Constant):
+                    kind = "Durable" if name in role.first_values else "Volatile"
+                    indices[name] = self.declare(
+                        prefix + name, kind, role.first_values.get(name, UNSET)
+                    )
+            self.attributes.append(indices)
 
-    # The walk reaches a function before those that are nested in it.
-    function = None
-    for node in ast.walk(tree):
-        if isinstance(node, ast.FunctionDef) and node.lineno <= line <= (node.end_lineno or 0):
-            function = node
-        elif isinstance(node, ast.For) and node.iter.lineno == line:
-            return function, node
-    return None, None
+    def declare(self, name: str, kind: str, first: object = UNSET) -> int:
+        """Adds a variable, and returns its index."""
+        initial = self.patterns.datum(first, f"self.{name}")["pattern"]
+        self.variables.append({"name": name, "kind": kind, "initial": initial})
+        return len(self.variables) - 1
 
+    def timer_variable(self, name: Datum) -> int:
+        """Returns the index of the timer with a name."""
+        for index, known in self.timers.items():
+            if known == name:
+                return index
 
-def _only_sends(loop: ast.For, module: dict[str, Any]) -> bool:
-    """Returns true for a loop over processes that sends each the same messages."""
-    if ast.unparse(loop.iter) not in ("self.others", "range(self.n)") or loop.orelse:
-        return False
-    return all(_is_send(line, ast.unparse(loop.target), module) for line in loop.body)
-
-
-def _is_send(statement: ast.stmt, receiver: str, module: dict[str, Any]) -> bool:
-    """Returns true for `self.send(receiver, message)`, if the message only puts data together."""
-    match statement:
-        case ast.Expr(ast.Call(function, [ast.Name(to), message], [])):
-            if ast.unparse(function) != "self.send" or to != receiver:
-                return False
-        case _:
-            return False
-
-    for node in ast.walk(message):
-        if isinstance(node, ast.Call):
-            cls = module.get(ast.unparse(node.func))
-            if not dataclasses.is_dataclass(cls) and not hasattr(cls, "_fields"):
-                return False
-        elif not isinstance(node, _PLAIN_NODES):
-            return False
-    return True
+        index = self.declare(f"timer {self.patterns.text(name['pattern'], [], [])}", "Timer")
+        self.timers[index] = name
+        return index
 
 
-class _Step:
-    """One execution of a handler. It takes the place of the `Step` of `_api/classes.py`.
+class Step:
+    """One execution of a handler. It takes the place of the `Step` of `_api/step.py`.
 
-    The two share no name but `read_size`, so that each other use of a `Step` is refused.
+    The two share no name but `read_size`, so that each other use of that one is refused.
     """
 
-    def __init__(self, machine: Machine, answers: list[Any], is_boot: bool) -> None:
-        self.machine = machine
+    def __init__(self, program: Program, answers: list[Any], is_boot: bool) -> None:
+        self.program = program
         self.dialogue = Dialogue(answers)
+        self.dialogue.may_hash = self._may_hash
         self.is_boot = is_boot
+        #: The index of the role, and the object on which the handler runs.
+        self.role = 0
+        self.instance: object = None
 
         #: The attributes that the step has read or set, and the data that it was given for them.
         self.attributes: dict[str, Any] = {}
@@ -209,7 +136,14 @@ class _Step:
         #: The line that has last set each attribute, or else first read it.
         self.places: dict[str, Place | None] = {}
 
-        self.timers: dict[int, Datum] = {}
+        #: The entries that the handler has stored or got, each with its datum and its line.
+        self._entries: list[tuple[Any, Datum, Place | None]] = []
+        #: The number of literals such as `{self.me}` that have not yet become stand-ins.
+        self._loose_literals = 0
+        self._constants: dict[int, Any] | None = None
+
+        #: The new contents of the variables that are no attributes.
+        self.writes: dict[int, Datum] = {}
         self.sends: list[tuple[str, Datum]] = []
         self.decisions: list[int] = []
         #: The audience of the loop over processes that is running.
@@ -220,25 +154,40 @@ class _Step:
     def __getattr__(self, _: str) -> NoReturn:
         """Refuses the methods of `Protocol` that `_Anonymous` does not replace."""
         self.dialogue.refuse(
-            "calls a method that this proof does not support. It needs ballots from ballot_above, "
-            "and has no epochs, signatures or common coins. Reach a method of Protocol through "
-            "self or super()"
+            "calls a method that this proof does not support. It needs ballots from ballot_above "
+            "or epoch_above, and has no signatures or common coins. Reach a method of Protocol "
+            "through self or super()"
         )
 
     def read_size(self, what: str) -> Any:
         """Returns what a parameter needs of the group."""
         if what != "a parameter":
             self.dialogue.refuse(f"needs {what}, which this proof does not have")
-        return self.machine.group
+
+        if self._constants is None:
+            design = self.program.design
+            self._constants = dict(self.program.parameters)
+            for index, role in enumerate(design.roles, 1):
+                names = tuple(self.dialogue.new_name(Name(index)) for _ in range(role.count))
+                self._constants[id(design.constants[role.name])] = names
+        return types.SimpleNamespace(constants=self._constants)
+
+    def _index(self, name: str) -> int:
+        return self.program.attributes[self.role][name]
+
+    def _is_durable(self, name: str) -> bool:
+        return name in self.program.design.all_roles[self.role].first_values
 
     def read(self, name: str) -> Any:
         """Returns an attribute, or `UNSET`."""
         if name not in self.attributes:
-            index = self.machine.index_of[name]
-            if self.is_boot and not self.machine.is_durable(name):
+            if self.is_boot and not self._is_durable(name):
                 return UNSET
-            self.given[name] = self.dialogue.ask({"Variable": index})
-            self.attributes[name] = self.machine.patterns.data(self.given[name])
+            self.given[name] = self.dialogue.ask({"Variable": self._index(name)})
+            content = self.program.patterns.data(self.given[name], self)
+            if type(content) is dict and not content and name in self.program.dicts_by_sender:
+                content = Reports.empty(self._index(name), self)
+            self.attributes[name] = content
             self.places[name] = caller()
         return self.attributes[name]
 
@@ -248,17 +197,90 @@ class _Step:
         self.attributes[name] = content
         self.places[name] = caller()
 
+    def _may_hash(self, frame: types.FrameType) -> bool:
+        site = _site(frame)
+        if site not in self.program.holders:
+            self.program.holders[site] = holders_of_literal(frame)
+
+        holders = self.program.holders[site]
+        self._loose_literals += 1
+        return bool(holders) and all(frame.f_locals.get(name) is self.instance for name in holders)
+
+    def has_loose_literal(self) -> bool:
+        """Returns true if a real set or dict has a name, so that no code of the user may get it."""
+        return self._loose_literals > 0
+
+    def stand_in(self, name: str, content: Any, frame: types.FrameType) -> Any:
+        """Returns what an attribute gets in place of the content that a frame assigns to it."""
+        if type(content) not in (set, dict) or len(content) > 1:
+            return content
+
+        # Only `_may_hash` can have let a name into a real set or dict.
+        if content and type(member := next(iter(content))) is Number:
+            self._loose_literals -= 1
+            if type(content) is set:
+                voters = Voters()
+                voters.add(member)
+                return voters
+            reports = Reports.empty(self._index(name), self)
+            reports[member] = next(iter(content.values()))
+            return reports
+
+        if type(content) is dict and not content and name in self.program.dicts_by_sender:
+            site = _site(frame)
+            if site not in self.program.new_dicts:
+                self.program.new_dicts[site] = assigns_new_dict(frame, name)
+            if self.program.new_dicts[site]:
+                return Reports.empty(self._index(name), self)
+        return content
+
+    def store(self, entry: object) -> Datum:
+        """Returns the datum of an entry, which must not change from now on."""
+        datum = self.program.patterns.datum(entry, "a dict by sender")
+        self._entries.append((entry, datum, caller()))
+        return datum
+
+    def load(self, datum: Datum) -> Any:
+        """Returns the entry of a datum, which must not change either."""
+        entry = self.program.patterns.data(datum)
+        self._entries.append((entry, datum, caller()))
+        return entry
+
+    def order_at(self, frame: types.FrameType) -> int:
+        """Returns the number of the order in which a frame takes the highest entry."""
+        program, site = self.program, _site(frame)
+        if site not in program.order_indices:
+            program.orders.append(maxima.order_at(frame))
+            program.order_indices[site] = len(program.orders) - 1
+        return program.order_indices[site]
+
+    def add_output(self, value: Any) -> None:
+        """Records an output for a problem of the user's own, if some claim is about those."""
+        self.program.patterns.datum(value, "an output")
+        if not any(isinstance(claim, Agreement) for claim in self.program.claims):
+            return
+        if type(value) not in (Value, int) or not 0 <= value < self.program.values:
+            self.dialogue.refuse("outputs something that is no proposed value; output that alone")
+        self.decisions.append(int(value))
+
+    def post(self, audience: str, role: int, message: object) -> None:
+        """Sends a message to those of an audience that have a role."""
+        if self.program.role_variable is not None:
+            names = self.program.role_names
+            message = Envelope(names[self.role], names[role], message)
+        self.sends.append((audience, self.program.patterns.datum(message, "a message")))
+
     def each(self, audience: str, frame: types.FrameType) -> Iterator[Number]:
         """Returns the iterator of a loop over processes, whose one round stands for all."""
         place = frame.f_code.co_filename, frame.f_lineno
-        if place not in self.machine.plain_loops:
-            _check_loop(frame)
-        self.machine.plain_loops.add(place)
+        if place not in self.program.plain_loops:
+            check_loop(frame)
+        self.program.plain_loops.add(place)
         self.dialogue.check_outside_loop()
 
         # A property, or a `send` of the user, could count the rounds.
         def refuse_own_code(called: types.FrameType, event: str, _: object) -> None:
-            if event == "call" and self.machine.is_own(called.f_code.co_filename):
+            if event == "call" and self.program.is_own(called.f_code.co_filename):
                 why = "calls your own code in a loop over processes; write self.broadcast"
                 self.dialogue.refuse(why, place)
 
@@ -274,17 +296,15 @@ class _Step:
     def set_timer(self, name: object, is_running: bool) -> None:
         """Starts or stops a timer, which becomes a variable if it is none yet."""
         self.dialogue.check_outside_loop()
-        machine = self.machine
+        program = self.program
         if not _is_plain_name(name):
             self.dialogue.refuse("names a timer by data; use a few fixed words, such as 'retry'")
-        running = machine.patterns.datum(name, "the name of a timer")
-
-        index = machine.timer_variable(running["pattern"])
-        self.timers[index] = running if is_running else machine.unset
+        running = program.patterns.datum(name, "the name of a timer")
+        self.writes[program.timer_variable(running)] = running if is_running else program.unset
 
     def watch_exceptions(self, frame: types.FrameType, event: str, argument: Any) -> Any:
         """Traces the user's code, if that can catch exceptions."""
-        if not self.machine.is_own(frame.f_code.co_filename):
+        if not self.program.is_own(frame.f_code.co_filename):
             return None
 
         # The handler has caught the interruption, and might try again for ever.
@@ -313,16 +333,26 @@ class _Step:
     def result(self) -> dict[str, Any]:
         """Returns what the step has done, once its handler has returned."""
         self._check_caught_exceptions()
+        if self._loose_literals:
+            self.dialogue.refuse("a handler has a process within a key; use the process alone")
 
-        writes = list(self.timers.items())
-        seen = dict(self.machine.shared)
+        writes = list(self.writes.items())
+        seen = dict(self.program.shared)
         for name, content in self.attributes.items():
-            if content is UNSET and self.machine.is_durable(name):
+            if content is UNSET and self._is_durable(name):
                 why = f"deletes self.{name}, which is durable; set it to None"
                 self.dialogue.refuse(why, self.places[name])
-            datum = self.machine.patterns.datum(content, f"self.{name}", self.places[name], seen)
+            datum = self.program.patterns.datum(content, f"self.{name}", self.places[name], seen)
             if datum != self.given.get(name):
-                writes.append((self.machine.index_of[name], datum))
+                writes.append((self._index(name), datum))
+
+        # The prover has each entry as it was, and nothing may reach it to change it later.
+        for entry, datum, place in self._entries:
+            if self.program.patterns.datum(entry, "a dict by sender", place) != datum:
+                self.dialogue.refuse(
+                    "has a value in a dict by sender that is changed; store a tuple", place
+                )
+            self.program.patterns.datum(entry, "a dict by sender", place, seen)
 
         # All durable attributes of a step are stored together, so there are no partial writes.
         return {
@@ -334,8 +364,8 @@ class _Step:
         }
 
 
-def _step(process: object) -> _Step:
-    step: _Step = object.__getattribute__(process, "_quorate")
+def _step(process: object) -> Step:
+    step: Step = object.__getattribute__(process, "_quorate")
     return step
 
 
@@ -357,6 +387,13 @@ def _check_duration(ms: Any) -> None:
             )
     elif not 0 <= ms <= TIMER_MS_MAX:
         raise ValueError(f"a timer runs between 0 ms and a day, not {ms} ms")
+
+
+def _draw(question: str, above: object) -> Ballot:
+    dialogue().check_outside_loop()
+    if not isinstance(above, Ballot):
+        dialogue().refuse("asks for a ballot above no q.Ballot; the smallest is q.Ballot()")
+    return ballot_of(dialogue().ask({question: number_of(above)}))
 
 
 class _Anonymous(Protocol):
@@ -385,20 +422,18 @@ class _Anonymous(Protocol):
 
     def send(self, to: object, message: object) -> None:
         step = _step(self)
-        audiences = {SENDER: "Sender", ME: "Itself", EACH: step.audience_of_each}
-        if step.audience_of_each:
-            audiences = {EACH: step.audience_of_each}
+        term = to.term_of_name() if type(to) is Number else None
+        if term is None or (term == EACH) != bool(step.audience_of_each):
+            step.dialogue.refuse("sends to a process by its number; send to a name, or broadcast")
 
-        for name, audience in audiences.items():
-            if type(to) is Number and to.is_only(name) and audience:
-                step.sends.append((audience, step.machine.patterns.datum(message, "a message")))
-                return
-        step.dialogue.refuse("sends to a certain process; reply to the sender, or broadcast")
+        role, is_owner = step.dialogue.names[term]
+        of_name = "All" if is_owner is None else "Owner" if is_owner else "NotOwner"
+        step.post(step.audience_of_each or PARTIES.get(term, of_name), role, message)
 
     def broadcast(self, message: object) -> None:
         step = _step(self)
         step.dialogue.check_outside_loop()
-        step.sends.append(("All", step.machine.patterns.datum(message, "a message")))
+        step.post("All", 0, message)
 
     def now(self) -> NoReturn:
         dialogue().refuse("reads its clock, which this proof does not have")
@@ -420,11 +455,10 @@ class _Anonymous(Protocol):
         _step(self).set_timer(name, False)
 
     def ballot_above(self, ballot: Ballot) -> Ballot:
-        step = _step(self)
-        step.dialogue.check_outside_loop()
-        if not isinstance(ballot, Ballot):
-            step.dialogue.refuse("gives ballot_above no q.Ballot; the smallest is q.Ballot()")
-        return ballot_of(step.dialogue.ask({"BallotAbove": number_of(ballot)}))
+        return _draw("BallotAbove", ballot)
+
+    def epoch_above(self, ballot: Ballot) -> Ballot:
+        return _draw("EpochAbove", ballot)
 
     def choose(self, options: Iterable[Any]) -> Any:
         listed = list(itertools.islice(options, 1001))
@@ -439,13 +473,24 @@ class _Anonymous(Protocol):
     def decide(self, value: object) -> None:
         step = _step(self)
         step.dialogue.check_outside_loop()
+        if step.program.design.problem.is_own:
+            step.add_output(value)
+            return
+
         decided = as_value(value)
-        if decided is None or decided >= step.machine.values:
+        if decided is None or decided >= step.program.values:
             step.dialogue.fail(f"{decided} is decided, which cannot be proposed")
         step.decisions.append(int(decided))
 
+    def output(self, value: object) -> None:
+        step = _step(self)
+        step.dialogue.check_outside_loop()
+        if not step.program.design.problem.is_own:
+            step.dialogue.refuse("calls output, although its problem has decisions; call decide")
+        step.add_output(value)
 
-def _lazy_subclass(cls: type, names: Iterable[str]) -> type:
+
+def lazy_subclass(cls: type, names: Iterable[str]) -> type:
     """Returns the subclass whose instances keep these attributes in their step."""
     names = frozenset(names)
 
@@ -456,8 +501,11 @@ def _lazy_subclass(cls: type, names: Iterable[str]) -> type:
         return object.__getattribute__(process, name) if content is UNSET else content
 
     def assign(process: object, name: str, content: object) -> None:
+        step = _step(process)
         if name in names:
-            _step(process).write(name, content)
+            step.write(name, step.stand_in(name, content, sys._getframe(1)))
+        elif step.has_loose_literal():
+            dialogue().refuse(f"gives self.{name} a set of processes; use a plain attribute")
         elif isinstance(getattr(cls, name, None), property):
             object.__setattr__(process, name, content)
         else:
@@ -470,157 +518,3 @@ def _lazy_subclass(cls: type, names: Iterable[str]) -> type:
 
     members = {"__getattribute__": get, "__setattr__": assign, "__delattr__": delete}
     return type(cls.__name__, (cls, _Anonymous), {**members, "__slots__": ()})
-
-
-class Machine:
-    """The handlers of one anonymous process. `anonymous.rs` calls the public methods."""
-
-    def __init__(self, design: Design, values: int, settings: dict[str, Any]) -> None:
-        self._design = design
-        self.is_own = design.inspection.is_own
-        self.values = values
-        constants = {id(design.constants[name]): value for name, value in settings.items()}
-        self.group = types.SimpleNamespace(constants=constants)
-        self.patterns = Patterns()
-        #: The loops over processes that are known to do nothing but send.
-        self.plain_loops: set[Place] = set()
-
-        #: The objects that the state must not hold, because a copy would hide that they are shared.
-        self.shared: Seen = {}
-        for address, (thing, use) in design.inspection.shared.items():
-            self.shared[address] = thing, f"all processes share, as {use.name}; make a new one"
-
-        #: Whether the user's code has a `try` or a `with`. Only then is a step traced for them.
-        self._may_catch = any(
-            instruction.opname in _CATCHING
-            for function in design.inspection.functions
-            for instruction, _ in instructions(function.__code__)
-        )
-
-        # Freezing may refuse a first value, for which it needs a dialogue.
-        Dialogue([])
-        self.unset = self.patterns.datum(UNSET, "nothing")
-        #: Each variable as `machine.rs` has it, and the index of each attribute among those.
-        self.declared: list[dict[str, Any]] = []
-        self.index_of: dict[str, int] = {}
-        #: The pattern of the name of each timer, by its index.
-        self._timers: dict[int, int] = {}
-
-        first_values = design.members.first_values
-        for name in design.variables:
-            if isinstance(getattr(design.cls, name, None), property | Constant):
-                continue
-            kind, first = "Volatile", self.unset
-            if name in first_values:
-                kind, first = "Durable", self.patterns.datum(first_values[name], f"self.{name}")
-            self.index_of[name] = len(self.declared)
-            self.declared.append({"name": name, "kind": kind, "initial": first["pattern"]})
-
-        self._class = _lazy_subclass(design.cls, self.index_of)
-        namespaces = [function.__globals__ for function in design.inspection.functions]
-        by_address = {id(namespace): namespace for namespace in namespaces}
-        self._modules = list(by_address.values())
-
-    def is_durable(self, name: str) -> bool:
-        """Returns true if an attribute survives a crash."""
-        return name in self._design.members.first_values
-
-    def timer_variable(self, pattern: int) -> int:
-        """Returns the index of the timer whose name has this pattern."""
-        for index, known in self._timers.items():
-            if known == pattern:
-                return index
-
-        name = f"timer {self.patterns.text(pattern, [])}"
-        self._timers[len(self.declared)] = pattern
-        self.declared.append({"name": name, "kind": "Timer", "initial": self.unset["pattern"]})
-        return len(self.declared) - 1
-
-    def variables(self, _: str) -> str:
-        """Returns the variables that are known so far."""
-        return json.dumps(self.declared)
-
-    def describe(self, request: str) -> str:
-        """Returns the text of a pattern, with the given names for its ballots."""
-        return self.patterns.text(*json.loads(request))
-
-    def run(self, request: str) -> str:
-        """Runs the handler of an event with the given answers, and returns its reply."""
-        event, answers = json.loads(request)
-        step = _Step(self, answers, event == "Boot")
-        process: Any = object.__new__(self._class)
-        object.__setattr__(process, "_quorate", step)
-
-        reply: dict[str, Any] = {}
-        try:
-            with hiding_numbers(), self._with_stand_ins(step):
-                self._call_handler(process, event)
-            if object.__getattribute__(process, "__dict__"):
-                step.dialogue.refuse("a handler sets an attribute past its class; assign it")
-            reply = {"Done": step.result()}
-        except Interrupted:
-            pass
-        except (Cancelled, KeyboardInterrupt):
-            raise
-        except ProtocolError as error:
-            reply = {"Refuses": str(error).partition("\n")[0].rstrip(".")}
-        except BaseException as error:
-            reply = {"Fails": self._describe_failure(error)}
-
-        # The handler may have caught the interruption, and what it has done since then is void.
-        self._design.inspection.check_shared("a handler")
-        return json.dumps(step.dialogue.interruption or reply)
-
-    def _call_handler(self, process: object, event: object) -> None:
-        # A handler is looked up in the class, because an attribute may have its name.
-        cls: Any = self._class
-        members = self._design.members
-        match event:
-            case "Boot":
-                for name, content in members.defaults:
-                    setattr(process, name, content)
-                cls.__init__(process)
-                cls.start(process)
-            case {"Input": value}:
-                cls.on_input(process, *[Value(value)][: members.takes_value])
-            case {"Timer": index}:
-                timer = {"pattern": self._timers[index], "ballots": [], "voters": []}
-                cls.on_timer(process, self.patterns.data(timer))
-            case {"Message": message}:
-                cls.on_message(process, Number.of_process(SENDER), self.patterns.data(message))
-
-    @contextlib.contextmanager
-    def _with_stand_ins(self, step: _Step) -> Iterator[None]:
-        """Replaces `set`, `len` and `range` in the user's modules, for the time of one handler.
-
-        Code that reaches the real ones is refused as soon as it gives them a stand-in.
-        """
-
-        def numbers(*bounds: Any) -> Any:
-            if len(bounds) == 1 and type(bounds[0]) is Number and bounds[0].is_only("n"):
-                return step.each("All", sys._getframe(1))
-            return builtins.range(*bounds)
-
-        replaced = []
-        for module in self._modules:
-            for name, stand_in in ("set", Voters), ("len", length), ("range", numbers):
-                if name not in module:
-                    module[name] = stand_in
-                    replaced.append((module, name))
-
-        profiler, tracer = sys.getprofile(), sys.gettrace()
-        try:
-            if self._may_catch:
-                sys.settrace(step.watch_exceptions)
-            yield
-        finally:
-            sys.settrace(tracer)
-            sys.setprofile(profiler)
-            for module, name in replaced:
-                del module[name]
-
-    def _describe_failure(self, error: BaseException) -> str:
-        """Returns the type of an exception and its line. Its text may need a stand-in's value."""
-        frames = traceback.extract_tb(error.__traceback__)
-        own = [frame for frame in frames if self.is_own(frame.filename)]
-        return type(error).__name__ + (f" in line {own[-1].lineno}" if own else "")

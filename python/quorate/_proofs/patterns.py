@@ -1,8 +1,8 @@
 """Translates between a class's data and the patterns of the proof for all sizes and ballots.
 
 A *shape* is an immutable copy of some data, in which each ballot is replaced by its rank, and each
-set of senders by a placeholder. A *pattern* is the number of a shape. A *datum* is a pattern with
-the prover's numbers for those ballots and sets, as `machine.rs` defines it.
+name and set of voters by a placeholder. A *pattern* is the number of a shape. A *datum* is a
+pattern with what the prover knows of those ballots, names and sets, as `machine.rs` defines it.
 """
 
 from __future__ import annotations
@@ -13,12 +13,13 @@ import math
 import sys
 from collections.abc import Iterator
 from fractions import Fraction
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 from quorate._api.ballots import HIDDEN, Ballot, ballot_with_key
 from quorate._api.values import Process, Value
 from quorate._freezing.objects import has_equality, slots_of
-from quorate._proofs.stand_ins import COUNT, EACH, ME, SENDER, Number, Voters, dialogue
+from quorate._proofs.stand_ins import COUNT, EACH, ME, Name, Number, dialogue
+from quorate._proofs.voters import Entries, Reports, SetsByBallot, Voters, ballot_in, number_of
 from quorate._source.places import Place, is_library
 
 
@@ -50,11 +51,6 @@ def ballot_of(number: int) -> Ballot:
     return ballot_with_key(number << 16)
 
 
-def number_of(ballot: Ballot) -> int:
-    """Returns the prover's number of a ballot."""
-    return ballot._quorate_key >> 16
-
-
 class _Freezer:
     """Makes the shape of one attribute or message."""
 
@@ -64,6 +60,7 @@ class _Freezer:
         #: The shared objects and those in the state so far, or `None` for a message: it is copied.
         self._seen = seen
         self.ballots: set[int] = set()
+        self.names: list[bool] = []
         self.registers: list[int] = []
 
     def _refuse(self, why: str) -> NoReturn:
@@ -87,6 +84,10 @@ class _Freezer:
             return self._number(thing)
         if kind is Voters or kind is set:
             return self._set(thing)
+        if kind is Reports:
+            return self._reports(thing)
+        if kind is SetsByBallot:
+            return self._sets_by_ballot(thing, thing)
         if kind is frozenset:
             self._refuse("a frozenset in {}; count senders with voters = set() and voters.add")
         if kind is Ballot:
@@ -107,6 +108,8 @@ class _Freezer:
         if kind is list:
             self._note_mutable(thing)
             return "list", kind, shapes(thing)
+        if self._seen is not None and _has_sets_of_several_ballots(thing):
+            return self._sets_by_ballot(thing, SetsByBallot.of(dict(thing)))
         if kind is dict or kind is collections.defaultdict:
             self._note_mutable(thing)
             factory = getattr(thing, "default_factory", None)
@@ -133,11 +136,13 @@ class _Freezer:
 
     def _number(self, number: Number) -> Shape:
         # A formula in n and f is the same everywhere, and the own name is the same in all steps.
-        if {SENDER, EACH} & number.terms.keys() or (ME in number.terms and self._seen is None):
-            self._refuse(
-                "the name of a process in {}; reply to the sender at once, and count senders in a "
-                "set"
-            )
+        names = number.terms.keys() & dialogue().names.keys()
+        if names - {ME} or (names and self._seen is None):
+            term = number.term_of_name()
+            if term is None or term == EACH:
+                self._refuse("a number in {} that is computed from a name; keep the name itself")
+            self.names.append(dialogue().is_owner(term))
+            return "name", dialogue().names[term].role
         if COUNT in number.terms:
             self._refuse("the len of a set in {}; compare it with a threshold at once")
         return "number", tuple(sorted(number.terms.items())), number.constant, number.is_float
@@ -152,6 +157,38 @@ class _Freezer:
             self._refuse("a set of senders in {}; send only that the quorum is complete")
         self.registers.append(members.register)
         return ("voters",)
+
+    def _reports(self, reports: Reports) -> Shape:
+        self._note_mutable(reports)
+        if reports.register is None:
+            return self.shape({})
+        if self._seen is None:
+            self._refuse("a dict by sender in {}; send only its highest value")
+        self.registers.append(reports.register)
+        return "reports", reports.family
+
+    def _sets_by_ballot(self, original: object, by_ballot: SetsByBallot) -> Shape:
+        if self._seen is None:
+            self._refuse("sets of senders in {}; send only that the quorum is complete")
+        self._note_mutable(original)
+        kept = by_ballot.remembered()
+
+        # A set that is forgotten here must not live on in another place.
+        for key, voters in by_ballot.sets.items():
+            if key not in kept:
+                self._note_mutable(voters)
+
+        # No handler can see the order of the keys.
+        keys = sorted(kept, key=lambda key: (ballot_in(key), repr(self.shape(key))))
+        return "sets by ballot", None, tuple(self.shape((key, kept[key])) for key in keys)
+
+
+def _has_sets_of_several_ballots(thing: Any) -> bool:
+    if type(thing) is not collections.defaultdict or thing.default_factory not in (set, Voters):
+        return False
+    ballots = list(map(ballot_in, thing))
+    are_sets = all(type(members) is Voters for members in thing.values())
+    return are_sets and None not in ballots and len(set(filter(None, ballots))) > 1
 
 
 def _is_value(kind: type) -> bool:
@@ -171,32 +208,51 @@ def _fields_of(record: object) -> list[str]:
 def _ranked(shape: Shape, ranks: dict[int, int]) -> Shape:
     if shape[0] == "ballot":
         return "ballot", ranks[shape[1]]
-    if shape[0] in ("tuple", "list", "dict", "record"):
+    if shape[0] in ("tuple", "list", "dict", "record", "sets by ballot"):
         return *shape[:2], tuple(_ranked(part, ranks) for part in shape[2])
     return shape
 
 
-def _thawed(shape: Shape, ballots: list[int], registers: Iterator[int]) -> Any:
+class _Parts(NamedTuple):
+    """What fills the placeholders of a shape."""
+
+    ballots: list[int]
+    names: Iterator[bool]
+    registers: Iterator[int]
+    entries: Entries | None
+
+
+def _thawed(shape: Shape, given: _Parts) -> Any:
     match shape:
         case "atom", _, atom:
             return atom
         case "ballot", rank:
-            return ballot_of(ballots[rank])
+            return ballot_of(given.ballots[rank])
+        case "name", role:
+            return dialogue().new_name(Name(role, next(given.names)))
         case "number", terms, constant, is_float:
-            return Number(dict(terms), constant, is_float)
+            number = Number(dict(terms), constant, is_float)
+            return Number.of_process(ME) if number.is_only(ME) else number
         case ("empty set",):
             return Voters()
         case ("voters",):
             voters = Voters()
-            voters.register = next(registers)
+            voters.register = next(given.registers)
             return voters
+        case "reports", family:
+            assert given.entries is not None, "only an attribute has a dict by sender"
+            reports = Reports.empty(family, given.entries)
+            reports.register = next(given.registers)
+            return reports
 
     tag, kind, shapes = shape
-    parts = [_thawed(part, ballots, registers) for part in shapes]
+    parts = [_thawed(part, given) for part in shapes]
     if tag == "tuple":
         return tuple.__new__(kind, parts)
     if tag == "list":
         return parts
+    if tag == "sets by ballot":
+        return SetsByBallot.of(dict(parts))
     if tag == "dict":
         return dict(parts) if kind[0] is dict else collections.defaultdict(kind[1], parts)
 
@@ -206,25 +262,33 @@ def _thawed(shape: Shape, ballots: list[int], registers: Iterator[int]) -> Any:
     return record
 
 
-def _text(shape: Shape, names: list[str]) -> str:
+def _text(shape: Shape, ballots: list[str], names: Iterator[bool]) -> str:
     match shape:
         case "atom", _, atom:
             return str(atom) if isinstance(atom, enum.Enum) else repr(atom)
         case "ballot", rank:
-            return names[rank]
+            return ballots[rank]
+        case "name", role:
+            return ("<the owner" if next(names) else "<a process") + (
+                f" of role {role}>" if role else ">"
+            )
         case "number", terms, constant, is_float:
             return Number(dict(terms), constant, is_float).text()
         case ("empty set",):
             return "set()"
         case ("voters",):
             return "{...}"
+        case "reports", _:
+            return "{...: ...}"
 
     tag, kind, shapes = shape
-    if tag == "dict":
-        pairs = (f"{_text(key, names)}: {_text(value, names)}" for _, _, (key, value) in shapes)
+    if tag in ("dict", "sets by ballot"):
+        pairs = [": ".join(_text(part, ballots, names) for part in pair) for _, _, pair in shapes]
+        if tag != "dict":
+            pairs.append("...")
         return f"{{{', '.join(pairs)}}}"
 
-    parts = [_text(part, names) for part in shapes]
+    parts = [_text(part, ballots, names) for part in shapes]
     if tag == "list":
         return f"[{', '.join(parts)}]"
     if tag == "record":
@@ -255,13 +319,18 @@ class Patterns:
         if shape not in self._numbers:
             self._numbers[shape] = len(self._shapes)
             self._shapes.append(shape)
-        return {"pattern": self._numbers[shape], "ballots": ballots, "voters": freezer.registers}
+        return {
+            "pattern": self._numbers[shape],
+            "ballots": ballots,
+            "names": freezer.names,
+            "voters": freezer.registers,
+        }
 
-    def data(self, datum: Datum) -> Any:
-        """Returns new objects for a datum."""
-        shape = self._shapes[datum["pattern"]]
-        return _thawed(shape, [0, *datum["ballots"]], iter(datum["voters"]))
+    def data(self, datum: Datum, entries: Entries | None = None) -> Any:
+        """Returns new objects for a datum. That of an attribute needs the `entries` of its step."""
+        given = _Parts([0, *datum["ballots"]], iter(datum["names"]), iter(datum["voters"]), entries)
+        return _thawed(self._shapes[datum["pattern"]], given)
 
-    def text(self, pattern: int, names: list[str]) -> str:
-        """Returns a pattern as Python writes it, with these names for its ballots."""
-        return _text(self._shapes[pattern], ["none", *names])
+    def text(self, pattern: int, ballots: list[str], names: list[bool]) -> str:
+        """Returns a pattern as Python writes it, with these texts for its ballots."""
+        return _text(self._shapes[pattern], ["none", *ballots], iter(names))

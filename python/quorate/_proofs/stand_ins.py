@@ -1,28 +1,32 @@
-"""What a handler gets in place of names, sizes and sets of senders, in a proof for all sizes.
+"""What a handler gets in place of names and sizes, in a proof for all sizes.
 
-That proof is sound only if a handler learns nothing about the group but whether a set of senders
-has reached a threshold (decision 0079). So `self.n`, `self.f`, `self.me` and `sender` are each a
-`Number`, which is a formula, and a set of senders is a `Voters`. Both ask the prover, through the
-`Dialogue` of the step. Any other use of them refuses the class, and names the line.
+That proof is sound only if a handler learns nothing about the group but whether two names are
+equal, and whether a set of voters has reached a threshold (decision 0079). So `self.n`, `self.f`,
+`self.me` and `sender` are each a `Number`, which is a formula. It asks the prover, through the
+`Dialogue` of the step. Any other use of one refuses the class, and names the line.
 """
 
 from __future__ import annotations
 
-import builtins
 import math
 import numbers
 import os
 import re
+import sys
 import threading
-from collections.abc import Iterator
+import types
+from collections.abc import Callable
 from fractions import Fraction
-from typing import Any, NoReturn
+from typing import Any, NamedTuple, NoReturn
 
 from quorate._api.values import Process, Value
 from quorate._source.places import Place, caller
 
-#: The terms of a `Number` that are no formula in n and f.
+#: The terms of a `Number` that are no formula in n and f. Each other name gets a term of its own.
 ME, SENDER, EACH, COUNT = "me", "sender", "each", "count"
+
+#: How `machine.rs` calls the two processes that a step knows.
+PARTIES = {ME: "Itself", SENDER: "Sender"}
 
 #: The largest n, which a threshold is not limited to. It bounds durations and floats.
 N_MAX = 65_535
@@ -34,13 +38,9 @@ _NUMERATOR_MAX = 2**50
 #: The largest product of the factors and divisors in a threshold: `NUMBER_MAX` of `formula.rs`.
 _SCALE_MAX = 100_000
 
-_USE_A_SET = (
-    "count the senders with voters = set(), voters.add(sender) and len(voters), and keep only the "
-    "highest reported vote beside them"
-)
-
-_COUNT_OWN_REPLY = (
-    "use self.broadcast, which also reaches this process, and count its reply like any other"
+USE_A_SET = (
+    "count the senders with self.voters = set(), self.voters.add(sender) and len(self.voters), and "
+    "keep what they report with self.reports[sender] = vote"
 )
 
 _IS_ROUNDED = "computes with a rounded number; multiply first, and divide last, as in 2 * n // 3"
@@ -55,6 +55,15 @@ class Interrupted(BaseException):
     """Ends a step early. Its `Dialogue` has the reason, in case the handler catches this."""
 
 
+class Name(NamedTuple):
+    """What a step knows of a process."""
+
+    #: The index of its role. The n processes have 0.
+    role: int
+    #: Whether it is the owner, the one process that the prover tells from all others.
+    is_owner: bool | None = None
+
+
 class Dialogue:
     """The prover's answers for one step, and the first reason why the step cannot be completed."""
 
@@ -64,7 +73,33 @@ class Dialogue:
         self.interruption: dict[str, Any] | None = None
         #: Whether a loop over processes is running, whose body stands for any number of rounds.
         self.is_in_loop = False
+        #: The names that the step has, by their terms.
+        self.names = {ME: Name(0), SENDER: Name(0), EACH: Name(0)}
+        #: Returns true if a frame may hash a name, because it makes a set or a dict of voters.
+        self.may_hash: Callable[[types.FrameType], bool] = lambda _: False
         _thread.dialogue = self
+
+    def new_name(self, name: Name) -> Number:
+        """Returns a name that may or may not be equal to any other of its role."""
+        term = f"name{len(self.names)}"
+        self.names[term] = name
+        return Number.of_process(term)
+
+    def is_owner(self, term: str) -> bool:
+        """Returns true if a name is that of the owner."""
+        role, is_owner = self.names[term]
+        if is_owner is None:
+            question = {"IsOwner": PARTIES[term]} if term in PARTIES else {"Choice": 2}
+            is_owner = bool(self.ask(question))
+            self.names[term] = Name(role, is_owner)
+        return is_owner
+
+    def are_equal(self, first: str, second: str) -> bool:
+        """Returns true if two names are those of one process."""
+        if first == second or self.names[first].role != self.names[second].role:
+            return first == second
+        are_owners = self.is_owner(first), self.is_owner(second)
+        return all(are_owners) if any(are_owners) else self.choose(2) == 1
 
     def _interrupt(self, reply: dict[str, Any]) -> NoReturn:
         if self.interruption is None:
@@ -128,7 +163,7 @@ def _is_constant(thing: object) -> bool:
     return type(thing) in (int, bool, Value) or (type(thing) is float and math.isfinite(thing))
 
 
-def _is_short(threshold: str) -> bool:
+def is_short(threshold: str) -> bool:
     """Returns true if a threshold is within the limits of the parser in `formula.rs`."""
     factors_and_divisors = re.findall(r"\d+(?=[nf(])|(?<=/)\d+", threshold)
     if math.prod(map(int, factors_and_divisors)) > _SCALE_MAX:
@@ -152,7 +187,7 @@ class Number:
         self.constant = Fraction(constant)
         #: Whether it is a `float` in a run, and not an `int`.
         self.is_float = is_float
-        #: The `Voters` whose size the term `COUNT` is, with its version at that time.
+        #: The set of voters whose size the term `COUNT` is, with its version at that time.
         self._counted = counted
         #: Whether it is a `Process` in a run. Arithmetic on one gives a plain `int`.
         self._is_name = False
@@ -181,6 +216,13 @@ class Number:
     def is_only(self, term: str) -> bool:
         """Returns true if this is the one term, such as the name of the sender."""
         return self.terms == {term: 1} and self.constant == 0 and not self.is_float
+
+    def term_of_name(self) -> str | None:
+        """Returns the term if this is the name of a process, and nothing else."""
+        return next((term for term in self._names() if self.is_only(term)), None)
+
+    def _names(self) -> set[str]:
+        return self.terms.keys() & dialogue().names.keys()
 
     def may_be_negative(self) -> bool:
         """Returns false if no part of the formula is negative."""
@@ -262,7 +304,7 @@ class Number:
         scale = self._scale()
         if scale == 1:
             return self._times(1)
-        if {ME, SENDER, EACH, COUNT} & self.terms.keys():
+        if self._names() or COUNT in self.terms:
             self._refuse()
 
         dividend = self._times(scale).text()
@@ -281,13 +323,11 @@ class Number:
             return NotImplemented
 
         # A name can be any number, so each result is possible.
-        if {ME, SENDER} & {*self.terms, *difference.terms} and COUNT not in difference.terms:
+        if (self._names() | difference._names()) - {EACH} and COUNT not in difference.terms:
             return dialogue().choose(2) == 1
         if COUNT not in difference.terms:
-            dialogue().refuse(
-                f"compares n or f with a number that is no len of a set; {_USE_A_SET}"
-            )
-        if {ME, SENDER, EACH} & difference.terms.keys():
+            dialogue().refuse(f"compares n or f with a number that is no len of a set; {USE_A_SET}")
+        if difference._names():
             self._refuse()
 
         # With whole numbers, x > 0 means x - 1 >= 0.
@@ -319,6 +359,9 @@ class Number:
         return self._compare(other, -1, ">")
 
     def __eq__(self, other: object) -> Any:
+        terms = self.term_of_name(), other.term_of_name() if type(other) is Number else None
+        if terms[0] and terms[1]:
+            return dialogue().are_equal(terms[0], terms[1])
         return self._compare(other, 1, "==")
 
     def __bool__(self) -> bool:
@@ -337,15 +380,16 @@ class Number:
         text = _text(terms, int(whole.constant))
         return text if scale == 1 else f"({text})/{scale}.0"
 
-    def __hash__(self) -> NoReturn:
-        if self.is_only(ME):
-            dialogue().refuse(f"uses self.me as a key, or in a set; {_COUNT_OWN_REPLY}")
-        dialogue().refuse(f"uses a process as a key, or in a set literal; {_USE_A_SET}")
+    def __hash__(self) -> int:
+        # A real set or dict would take a name for unequal to every number, without asking.
+        if not dialogue().may_hash(sys._getframe(1)):
+            dialogue().refuse(f"uses a process as a key, or in a set literal; {USE_A_SET}")
+        return 0
 
     def _refuse(self, *_: object) -> NoReturn:
         dialogue().refuse(
-            "needs the value of n, f, a name or a count. A handler may only reply to the sender, "
-            "broadcast, and compare the len of a set of senders with a linear formula in n and f"
+            "needs the value of n, f, a name or a count. A handler may only copy and compare "
+            "names, and compare the len of a set of senders with a linear formula in n and f"
         )
 
     __index__ = __int__ = __float__ = __abs__ = __round__ = __trunc__ = __pos__ = _refuse
@@ -354,97 +398,3 @@ class Number:
     __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = _refuse
     __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
     __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse
-
-
-class _SetType(type):
-    def __call__(cls: Any, *members: Any) -> Any:
-        """Skips `__init__`, so that this can refuse a handler that calls it to empty a set."""
-        return cls.__new__(cls, *members)
-
-    def __instancecheck__(cls, thing: object) -> bool:
-        return type(thing) is cls or isinstance(thing, builtins.set)
-
-
-class Voters(metaclass=_SetType):
-    """A set of senders. During a step this class also stands in for the name `set`."""
-
-    __slots__ = ("register", "version")
-
-    #: The prover's number for the set, or `None` if the set is empty.
-    register: int | None
-    #: The number of changes in this step.
-    version: int
-
-    def __new__(cls, *members: object) -> Any:
-        if members:
-            return builtins.set(*members)
-        voters = object.__new__(cls)
-        voters.register = None
-        voters.version = 0
-        return voters
-
-    def __class_getitem__(cls, _: object) -> type:
-        return cls
-
-    @property  # type: ignore[misc]
-    def __class__(self) -> type:
-        return builtins.set
-
-    def _check_sender(self, member: object) -> None:
-        dialogue().check_outside_loop()
-        if type(member) is Number and member.is_only(SENDER):
-            return
-        if type(member) is Number and member.is_only(ME):
-            dialogue().refuse(f"counts self.me in a set; {_COUNT_OWN_REPLY}")
-        dialogue().refuse(f"has something other than the sender in a set; {_USE_A_SET}")
-
-    def add(self, member: object) -> None:
-        """Adds the sender."""
-        self._check_sender(member)
-        if self.register is None:
-            self.register = dialogue().ask("NewVoters")
-        dialogue().ask({"AddSender": self.register})
-        self.version += 1
-
-    def clear(self) -> None:
-        """Empties the set."""
-        dialogue().check_outside_loop()
-        self.register = None
-        self.version += 1
-
-    def __contains__(self, member: object) -> bool:
-        self._check_sender(member)
-        return self.register is not None and dialogue().ask({"HasSender": self.register})
-
-    def __bool__(self) -> bool:
-        return self.register is not None
-
-    def has(self, question: str, threshold: Number) -> bool:
-        """Asks the prover how the size of the set compares with a whole number."""
-        text = threshold.text()
-        if not _is_short(text):
-            dialogue().refuse("has a threshold that is no short formula in small whole numbers")
-
-        register = dialogue().ask("NewVoters") if self.register is None else self.register
-        return bool(dialogue().ask({question: [register, text]}))
-
-    def _refuse(self, *_: object) -> NoReturn:
-        dialogue().refuse(
-            "looks into a set of senders, or copies it. A handler may only empty such a set, add "
-            "the sender, test for the sender, and compare its len with a formula in n and f"
-        )
-
-    def __iter__(self) -> Iterator[Any]:
-        self._refuse()
-
-    __len__ = __eq__ = __ne__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = _refuse
-    __or__ = __ror__ = __and__ = __rand__ = __sub__ = __rsub__ = __xor__ = __rxor__ = _refuse
-    __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
-    __init__ = __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse
-
-
-def length(thing: Any) -> Any:
-    """Stands in for `len`."""
-    if type(thing) is Voters:
-        return Number({COUNT: 1}, counted=(thing, thing.version))
-    return len(thing)

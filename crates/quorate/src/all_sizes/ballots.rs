@@ -2,7 +2,7 @@
 //! 0079).
 //!
 //! A *size* is a number n of processes with a number f of faults. Handlers are *anonymous* if they
-//! see no name of a process, and neither n nor f. The prover reaches them through a *machine*. A
+//! only copy and compare names, and see neither n nor f. The prover reaches them through a *machine*. A
 //! failed proof is no violation.
 
 use std::ops::ControlFlow;
@@ -74,6 +74,13 @@ pub(crate) fn verify_with_ballots(
 
     if requirements.iter().any(|name| name == TERMINATION) && !covers_termination(experiment) {
         return Err("it claims termination, although a process may get no input".into());
+    }
+
+    let is_foreign =
+        |name: &&String| !is_no_panic(name) && !own_requirements(experiment).contains(name);
+    let is_consensus = experiment.descriptor.problem == Consensus::NAME;
+    if let Some(name) = requirements.iter().find(is_foreign).filter(|_| !is_consensus) {
+        return Err(format!("it claims {name}, which its protocol does not have"));
     }
 
     let rules = verify(experiment, &certificate)?;
@@ -168,10 +175,11 @@ impl<'a> Attempt<'a> {
                 one size with `n` and `f`");
         }
         let descriptor = &experiment.descriptor;
-        if descriptor.problem != Consensus::NAME {
+        if descriptor.problem != Consensus::NAME && own_requirements(experiment).is_empty() {
             refuse!(
-                "a proof for all sizes and ballots covers only consensus on one value, and {} \
-                 solves another problem: for one size and all ballots, take `rounds = any`",
+                "a proof for all sizes and ballots covers only consensus on one value and one \
+                 leader in a term, and {} has no such requirement in a form that the proof knows (see \
+                 docs/reference/unbounded-proofs.md): for one size and all ballots, take `rounds = any`",
                 descriptor.name
             );
         }
@@ -358,13 +366,21 @@ pub(crate) fn have_all_inputs(experiment: &Experiment) -> bool {
 }
 
 fn covers_termination(experiment: &Experiment) -> bool {
-    have_all_inputs(experiment)
+    experiment.descriptor.problem == Consensus::NAME
+        && have_all_inputs(experiment)
         && !reach::may_lack_input(experiment)
         && reach::covers_liveness(experiment)
 }
 
+fn own_requirements(experiment: &Experiment) -> &[String] {
+    experiment.code.anonymous.as_ref().map_or(&[], |code| &code.own_requirements)
+}
+
 /// Returns true if the method can prove a requirement. One of a user may have any name.
 fn is_covered(experiment: &Experiment, required: &Required) -> bool {
+    if required.is_own && own_requirements(experiment).iter().any(|name| name == required.name) {
+        return true;
+    }
     if required.name == TERMINATION && !covers_termination(experiment) {
         return false;
     }

@@ -105,7 +105,7 @@ fn unknown_model(experiment: &Experiment, model: &Model) -> Option<&'static str>
         Some("synchronous rounds that timers simulate on a network")
     } else if clocks.is_some() {
         Some("clocks")
-    } else if !roles.others().is_empty() {
+    } else if !roles.others().is_empty() && experiment.code.anonymous.is_none() {
         Some("roles, such as separate proposers and acceptors")
     } else if *lossy_disks {
         Some("disks that lose records")

@@ -8,17 +8,18 @@
 //! vacuous, and give the coverage.
 
 use quorate_catalogue::coverage::Covered;
-use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
+use quorate_kernel::{Group, Inputs, Timing};
 
-use super::bounds::for_random_runs;
+use super::bounds::{for_random_runs, narrowed};
 use super::breadth_first::briefly;
 use super::guided::PROBE;
 use super::scheduler::Scheduler;
 use super::unbounded::find_shallow_bugs;
 use super::{guided, stalls};
 use crate::engine::{
-    Engine, NetworkRunner, RoundsRunner, TERMINATION, check_no_events, claims_in_other_models,
+    Engine, NetworkRunner, RoundsRunner, Search, TERMINATION, check_no_events,
+    claims_in_other_models,
 };
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Finding, Source, Stop};
@@ -41,6 +42,8 @@ const FURTHER_WORK: Work = Work::seconds(0.3);
 const ROUNDS_WORK: Work = Work::seconds(0.2);
 /// The work of a run without faults that judges only safety, and so need not come to an end.
 const SAFE_RUN_WORK: Work = Work::seconds(0.02);
+/// The work of the search in which one process tries alone.
+const LONE_WORK: Work = Work::seconds(0.3);
 /// The work of the random runs.
 const SAMPLE_WORK: Work = Work::seconds(0.1);
 
@@ -150,9 +153,12 @@ fn may_have_theorem(asked: &Experiment) -> Result<bool> {
         return Ok(false);
     }
 
-    // The provers know only the requirements of the standard problems.
+    // The provers know the requirements of the standard problems, and a few forms of invariant.
+    let mut own = asked.code.anonymous.iter().flat_map(|code| &code.own_requirements);
     let required = asked.requirements()?.required;
-    Ok(required.iter().any(|required| !required.is_own && !is_no_panic(required.name)))
+    let has_standard =
+        required.iter().any(|required| !required.is_own && !is_no_panic(required.name));
+    Ok(has_standard || own.any(|name| required.iter().any(|required| required.name == name)))
 }
 
 /// Returns the evidence of the cheapest real runs: a probe on a network, and in rounds a search if
@@ -202,6 +208,15 @@ pub(super) fn accept_with_runs(
             Some(found) => stand_ins = found,
             None => withdraw(&mut theorem, |_| true),
         }
+    }
+
+    // An invariant counts as exercised in any run, so only the coverage shows that nobody has led.
+    let is_invariant = |required: &Required| required.is_own && !is_no_panic(required.name);
+    if !is_violated
+        && theorem.findings.iter().any(|(required, _)| is_invariant(required))
+        && let Some(found) = lone_attempt(scheduler, asked)?
+    {
+        if found.is_violated() { runs.push(found) } else { stand_ins.push(found) }
     }
 
     // The theorem covers every vector of inputs, but the verdict is only about a given one. In
@@ -351,7 +366,37 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
     }
     let Some(fast) = witness.try_with(question) else { return Ok(None) };
     let runs = vec![scheduler.attempt("real runs", &fast, Engine::Calm, Some(SAMPLE_WORK))?];
+    if exercise(&runs, theorem) {
+        return Ok(Some(runs));
+    }
+
+    let runs = Vec::from_iter(lone_attempt(scheduler, witness)?);
     Ok(exercise(&runs, theorem).then_some(runs))
+}
+
+/// Searches the runs with one input and one timeout. If all processes draw the same epochs at the
+/// same times, no random run has a winner.
+fn lone_attempt(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Evidence>> {
+    let group = asked.with_usual_group().filter(|_| asked.is_larger_than_usual());
+    let asked = group.as_ref().unwrap_or(asked);
+    if asked.code.anonymous.is_none() || asked.group.n > SEARCHED_MAX {
+        return Ok(None);
+    }
+
+    let mut question = asked.question.clone();
+    let kinds = asked.input_kinds();
+    let first = kinds.iter().position(|kind| *kind != Inputs::None);
+    if let (None, Some(first)) = (&asked.inputs, first) {
+        let input = |index| if index == first { asked.names.values[0].as_str() } else { "-" };
+        question = question.inputs((0..kinds.len()).map(input));
+    }
+    question.subject.require.retain(|name| name != TERMINATION);
+
+    let narrow =
+        asked.try_with(question).and_then(|lone| narrowed(&lone, Timing::Asynchronous, 1).ok());
+    let Some(narrow) = narrow else { return Ok(None) };
+    let search = Engine::Search(Search::FINITE);
+    scheduler.attempt("real runs", &narrow, search, Some(LONE_WORK)).map(Some)
 }
 
 /// Takes termination out of a theorem if a run stalls, or a search proves it without a condition.

@@ -1,8 +1,6 @@
 //! What the proof cannot rule out. An alarm is no run, and may be false.
 
-use quorate_threshold::voting::machine::Pattern;
-
-use super::rules::{StateId, ThresholdId};
+use super::rules::{MessageId, StateId, ThresholdId};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Alarm {
@@ -11,16 +9,22 @@ pub(super) enum Alarm {
     /// A process may decide although no set of voters has reached a threshold in a ballot.
     DecidesWithoutQuorum,
     /// A quorum that this message completes may have been counted in another ballot or phase.
-    MixedQuorum(Pattern),
+    MixedQuorum(MessageId),
     /// After a quorum of this threshold, these two values may both be decided or chosen.
     TwoValues(ThresholdId, [u8; 2]),
     /// This value may be decided although nobody has proposed it.
     NotProposed(u8),
+    /// A process may lead before it has a term.
+    LeadsWithoutTerm,
+    /// Two processes may lead in one term, although one has found a quorum of this threshold.
+    TwoLeaders(Option<ThresholdId>),
 
+    /// Termination is not proved for several roles.
+    HasRoles,
     /// A step on this message draws a ballot.
-    DrawsOnMessage(Pattern),
+    DrawsOnMessage(MessageId),
     /// This message may cause itself again and again.
-    EndlessMessages(Pattern),
+    EndlessMessages(MessageId),
     /// In this state, a process may draw a ballot that is not above its earlier ones.
     RepeatsBallot(StateId),
     /// A process waits in this state, and has no timer.

@@ -2,32 +2,29 @@
 //!
 //! The search follows the main part of the *leader*, and one *witness* that is up. A message
 //! between these two *must* arrive. All other processes are the *crowd*, whose messages *may*
-//! arrive. The ballot is called c. It is the highest, so an item either has c or does not.
+//! arrive. The ballot is c, and no rule of the search has a higher one.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use quorate_threshold::voting::machine::{Audience, Pattern};
+use quorate_threshold::voting::machine::{Audience, Party};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::arithmetic::Facts;
 use super::effort::{Effort, Result};
-use super::rules::{Counting, MAIN, Numbered, Ranks, Rule, Rules, Size, StateId};
+use super::rules::{
+    Counting, Ending, MAIN, MessageId, Numbered, Rule, Rules, Size, StateId, Stimulus,
+};
 
-/// A state, with whether it has c.
-type Local = (StateId, bool);
-
-/// A message, with whether it has c.
-type Message = (Pattern, bool);
-
-type Sends = Vec<(Audience, Message)>;
+type Sends = Vec<(Audience, MessageId)>;
 
 /// Each thing that a part of the witness can send on a message, with the number of the set of its
 /// states after that.
 type Reactions = Rc<[(Sends, usize)]>;
 
 /// What the leader's main part has sent, each with whether it is a broadcast that was made once.
-type Sent = BTreeMap<Message, bool>;
+type Sent = BTreeMap<MessageId, bool>;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 enum Who {
@@ -38,7 +35,7 @@ enum Who {
 /// A message that must arrive.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 struct Due {
-    message: Message,
+    message: MessageId,
     from: Who,
     to: Who,
 }
@@ -48,7 +45,7 @@ struct Due {
 struct Scene {
     /// Who the witness is. It may be the leader, whose main part is then not followed twice.
     witness: Who,
-    leader: Local,
+    leader: StateId,
     /// For each set of voters of the leader, whether the witness is in it.
     has_witness: Vec<bool>,
     /// Whether the last set that was found to be too small had the witness. The scene is then no
@@ -60,64 +57,86 @@ struct Scene {
     sent: Sent,
 }
 
-/// One step on a message.
-struct Step<'a> {
-    rule: &'a Rule,
-    target: Local,
-    sends: Sends,
-}
-
 /// The messages that may arrive, each with whether a process other than the leader may get it.
-type Possible = BTreeMap<Message, bool>;
+type Possible = BTreeMap<MessageId, bool>;
 
 pub(super) struct CalmBallots<'a> {
     rules: &'a Rules,
     facts: &'a Facts,
     effort: &'a Effort<'a>,
 
-    /// The sets of states of a part. The first have all states without c, in the order of the
+    /// The sets of states of a part. The first have all early states, in the order of the
     /// parts.
-    sets: Numbered<BTreeSet<Local>>,
-    reactions: FxHashMap<(usize, Message), Reactions>,
+    sets: Numbered<BTreeSet<StateId>>,
+    reactions: FxHashMap<(usize, MessageId), Reactions>,
     possible: FxHashMap<Sent, Rc<Possible>>,
     /// The scenes from which every end has a decision.
     decided: FxHashSet<Scene>,
+    /// The result of [`Self::undecided_end`] for each state and timer so far.
+    ends: FxHashMap<(StateId, Stimulus), Option<StateId>>,
 }
 
-fn sends_of(rule: &Rule, position: u8) -> Sends {
-    let locate =
-        |&(audience, pattern, ranks): &(_, _, Ranks)| (audience, (pattern, ranks.has_c(position)));
-    rule.sends.iter().map(locate).collect()
+/// Returns true for a complete step that sees no ballot above c.
+fn is_calm(rule: &Rule) -> bool {
+    rule.ending == Ending::Complete && rule.highest.is_le()
 }
 
 impl<'a> CalmBallots<'a> {
     pub(super) fn new(rules: &'a Rules, facts: &'a Facts, effort: &'a Effort<'a>) -> Self {
         let mut sets = Numbered::default();
         for part in 0..rules.parts.len() {
-            let is_of_part =
-                |id: &StateId| rules.states[*id].is_up && rules.states[*id].part == part;
-            let states = (0..rules.states.len()).filter(is_of_part);
-            let number = sets.number(states.map(|id| (id, false)).collect());
+            let is_of_part = |id: &StateId| {
+                let state = &rules.states[*id];
+                state.flags.is_up && state.part == part && rules.is_early(*id)
+            };
+            let number = sets.number((0..rules.states.len()).filter(is_of_part).collect());
             assert_eq!(number, part, "each part boots, because no handler fails");
         }
 
-        let (reactions, possible, decided) = Default::default();
-        Self { rules, facts, effort, sets, reactions, possible, decided }
+        let (reactions, possible, decided, ends) = Default::default();
+        Self { rules, facts, effort, sets, reactions, possible, decided, ends }
     }
 
-    /// Returns a state in which the leader may end without a decision, after a rule that draws the
-    /// highest ballot.
-    pub(super) fn undecided_end(&mut self, rule: &Rule) -> Result<Option<StateId>> {
-        let position = 2 * rule.ballot_count - 1;
-        let mut pending = Vec::new();
+    /// Returns a state in which the leader may end without a decision, after a timer has drawn c in
+    /// an early state.
+    pub(super) fn undecided_end(
+        &mut self,
+        source: StateId,
+        timer: Stimulus,
+    ) -> Result<Option<StateId>> {
+        if let Some(known) = self.ends.get(&(source, timer)) {
+            return Ok(*known);
+        }
+
+        let mut scenes = Vec::new();
+        for (rule, target) in self.rules.on(source, timer) {
+            if is_calm(rule) && rule.drawn == Some(Ordering::Equal) {
+                scenes.extend(self.first_scenes(rule, target));
+            }
+        }
+        let end = if scenes.is_empty() { Some(source) } else { self.search(scenes)? };
+        self.ends.insert((source, timer), end);
+        Ok(end)
+    }
+
+    /// Returns the scenes after the rule that draws c.
+    fn first_scenes(&self, rule: &Rule, target: StateId) -> Vec<Scene> {
+        let mut scenes = Vec::new();
         for witness in [Who::Witness, Who::Leader] {
-            // A set that has survived from an earlier ballot may have the witness.
+            // A set that has survived from an earlier ballot may have the witness. A leader that has
+            // just counted itself is in its set.
             let mut memberships = vec![Vec::new()];
-            for size in &self.rules.states[rule.target].sizes {
+            for (size, &register) in self.rules.sizes(target).zip(&rule.kept) {
+                let has_leader = rule.counting.iter().any(|counting| {
+                    matches!(*counting, Counting::Adds(added, Party::Itself, _) if added == register)
+                });
+
                 let mut longer = Vec::new();
                 for membership in memberships {
-                    longer.push([&membership[..], &[false]].concat());
-                    if *size != Size::Empty {
+                    if !(has_leader && witness == Who::Leader) {
+                        longer.push([&membership[..], &[false]].concat());
+                    }
+                    if size != Size::Empty {
                         longer.push([&membership[..], &[true]].concat());
                     }
                 }
@@ -127,26 +146,34 @@ impl<'a> CalmBallots<'a> {
             for has_witness in memberships {
                 let mut scene = Scene {
                     witness,
-                    leader: (rule.target, rule.of_target.has_c(position)),
+                    leader: target,
                     has_witness,
                     is_excused: false,
                     parts: (0..self.rules.parts.len()).collect(),
                     due: BTreeSet::new(),
                     sent: Sent::new(),
                 };
-                self.send_from_leader(&mut scene, &sends_of(rule, position), None);
-                pending.push(scene);
+                self.send_from_leader(&mut scene, &rule.sends, None);
+                scenes.push(scene);
             }
         }
+        scenes
+    }
 
+    /// Returns the leader's state at an end without a decision that some of the scenes lead to.
+    fn search(&mut self, mut pending: Vec<Scene>) -> Result<Option<StateId>> {
         let mut seen = FxHashSet::default();
         while let Some(scene) = pending.pop() {
-            let has_decided = self.rules.states[scene.leader.0].has_decided;
+            let has_decided = self.rules.states[scene.leader].flags.has_decided;
             if has_decided || self.decided.contains(&scene) || !seen.insert(scene.clone()) {
                 continue;
             }
-            if scene.due.is_empty() && !scene.is_excused {
-                return Ok(Some(scene.leader.0));
+
+            // It is not known whether a forgotten set has the witness.
+            let mut calm = self.rules.from(scene.leader).filter(|(rule, _)| is_calm(rule));
+            let may_forget = calm.any(|(rule, _)| rule.counting.contains(&Counting::Forgotten));
+            if may_forget || scene.due.is_empty() && !scene.is_excused {
+                return Ok(Some(scene.leader));
             }
             self.add_successors(&scene, &mut pending)?;
         }
@@ -155,32 +182,15 @@ impl<'a> CalmBallots<'a> {
         Ok(None)
     }
 
-    fn home(&self, message: Message) -> usize {
-        self.rules.message(message.0).1
+    fn home(&self, message: MessageId) -> usize {
+        self.rules.homes[message]
     }
 
     /// Returns the steps on a message. No process crashes or fails.
-    fn steps(&self, (state, has_c): Local, message: Message) -> Result<Vec<Step<'a>>> {
-        let rules = self.rules.on_message(state, message.0);
-        self.effort.spend(1 + rules.len() as u64 / 16)?;
-
-        let mut steps = Vec::new();
-        for rule in rules {
-            if rule.failure.is_some() || !self.rules.states[rule.target].is_up {
-                continue;
-            }
-
-            // Either c is the highest ballot of the rule, or it is above all of them.
-            let above_all = 2 * rule.ballot_count;
-            for position in above_all.saturating_sub(1)..=above_all {
-                if rule.of_source.has_c(position) == has_c
-                    && rule.of_message.has_c(position) == message.1
-                {
-                    let target = (rule.target, rule.of_target.has_c(position));
-                    steps.push(Step { rule, target, sends: sends_of(rule, position) });
-                }
-            }
-        }
+    fn steps(&self, state: StateId, message: MessageId) -> Result<Vec<(&'a Rule, StateId)>> {
+        let all = self.rules.on(state, Stimulus::Message(message));
+        let steps = Vec::from_iter(all.filter(|(rule, _)| is_calm(rule)));
+        self.effort.spend(1 + steps.len() as u64 / 16)?;
         Ok(steps)
     }
 
@@ -213,35 +223,44 @@ impl<'a> CalmBallots<'a> {
     fn give_to_leader(
         &self,
         scene: &Scene,
-        message: Message,
+        message: MessageId,
         from: Option<Who>,
         is_of_witness: bool,
         pending: &mut Vec<Scene>,
     ) -> Result<()> {
-        'steps: for step in self.steps(scene.leader, message)? {
+        let is_witness = |party| match party {
+            Party::Sender => is_of_witness,
+            Party::Itself => scene.witness == Who::Leader,
+        };
+
+        'steps: for (rule, target) in self.steps(scene.leader, message)? {
             let mut registers = scene.has_witness.clone();
             let mut is_excused = scene.is_excused;
-            for &counting in &step.rule.counting {
+            for &counting in &rule.counting {
                 match counting {
                     Counting::New => registers.push(false),
-                    Counting::Finds(register, has_sender) => {
-                        if is_of_witness && has_sender != registers[usize::from(register)] {
+                    Counting::Forgotten => unreachable!("the search has ended at such a step"),
+                    Counting::Finds(register, party, is_member) => {
+                        if is_witness(party) && is_member != registers[usize::from(register)] {
                             continue 'steps;
                         }
                     }
-                    Counting::Adds(register) => registers[usize::from(register)] |= is_of_witness,
+                    Counting::Adds(register, party, _) => {
+                        registers[usize::from(register)] |= is_witness(party);
+                    }
                     Counting::Tests(register, threshold, is_reached) => {
                         if !is_reached && self.facts.is_available(threshold) {
                             is_excused = registers[usize::from(register)];
                         }
                     }
+                    Counting::Selects(_) => {}
                 }
             }
 
             self.effort.spend(1)?;
-            let has_witness = step.rule.kept.iter().map(|it| registers[usize::from(*it)]).collect();
-            let mut next = Scene { leader: step.target, has_witness, is_excused, ..scene.clone() };
-            self.send_from_leader(&mut next, &step.sends, from);
+            let has_witness = rule.kept.iter().map(|kept| registers[usize::from(*kept)]).collect();
+            let mut next = Scene { leader: target, has_witness, is_excused, ..scene.clone() };
+            self.send_from_leader(&mut next, &rule.sends, from);
             pending.push(next);
         }
         Ok(())
@@ -251,7 +270,7 @@ impl<'a> CalmBallots<'a> {
     fn give_to_witness(
         &mut self,
         scene: &Scene,
-        message: Message,
+        message: MessageId,
         from: Option<Who>,
         pending: &mut Vec<Scene>,
     ) -> Result<()> {
@@ -272,15 +291,15 @@ impl<'a> CalmBallots<'a> {
         Ok(())
     }
 
-    fn reactions(&mut self, set: usize, message: Message) -> Result<Reactions> {
+    fn reactions(&mut self, set: usize, message: MessageId) -> Result<Reactions> {
         if let Some(known) = self.reactions.get(&(set, message)) {
             return Ok(Rc::clone(known));
         }
 
-        let mut targets = BTreeMap::<Sends, BTreeSet<Local>>::new();
+        let mut targets = BTreeMap::<Sends, BTreeSet<StateId>>::new();
         for &local in &self.sets[set] {
-            for step in self.steps(local, message)? {
-                targets.entry(step.sends).or_default().insert(step.target);
+            for (rule, target) in self.steps(local, message)? {
+                targets.entry(rule.sends.clone()).or_default().insert(target);
             }
         }
 
@@ -305,7 +324,7 @@ impl<'a> CalmBallots<'a> {
         scene: &mut Scene,
         from: Who,
         audience: Audience,
-        message: Message,
+        message: MessageId,
         asker: Option<Who>,
     ) {
         for to in [Who::Leader, scene.witness] {
@@ -314,6 +333,7 @@ impl<'a> CalmBallots<'a> {
                 Audience::Others => to != from,
                 Audience::Itself => to == from,
                 Audience::Sender => asker == Some(to),
+                Audience::Owner | Audience::NotOwner => false,
             };
             // The other parts of a leader that is not the witness belong to the crowd.
             let is_followed = to == scene.witness || self.home(message) == MAIN;
@@ -356,20 +376,23 @@ impl<'a> CalmBallots<'a> {
                 let (local, taken) = crowd[index].clone();
                 index += 1;
 
-                let part = self.rules.states[local.0].part;
+                let part = self.rules.states[local].part;
                 let unlimited = possible.iter().filter(|(_, reaches)| **reaches || part != MAIN);
                 let mut arriving = Vec::from_iter(unlimited.map(|(message, _)| (*message, false)));
                 arriving.extend(
-                    broadcasts.iter().filter(|it| !taken.contains(*it)).map(|it| (*it, true)),
+                    broadcasts
+                        .iter()
+                        .filter(|sent| !taken.contains(*sent))
+                        .map(|sent| (*sent, true)),
                 );
                 arriving.retain(|(message, _)| self.home(*message) == part);
 
                 for (message, is_broadcast) in arriving {
                     let mut taken = taken.clone();
                     taken.extend(is_broadcast.then_some(message));
-                    for step in self.steps(local, message)? {
-                        crowd.number((step.target, taken.clone()));
-                        for (audience, answer) in step.sends {
+                    for (rule, target) in self.steps(local, message)? {
+                        crowd.number((target, taken.clone()));
+                        for &(audience, answer) in &rule.sends {
                             let is_for_leader = is_broadcast && audience == Audience::Sender;
                             *possible.entry(answer).or_default() |= !is_for_leader;
                         }

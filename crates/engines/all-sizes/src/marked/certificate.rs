@@ -1,8 +1,9 @@
 //! The certificate of a proof for all sizes and ballots. Prover and verifier share only these
 //! types, and the trait `Machine`.
 //!
-//! A text is what `Machine::describe` returns if the ballots of the whole state or message are
-//! named as in [`BALLOT_NAMES`].
+//! The *text* of a message or of the content of a variable is what `Machine::describe` returns if
+//! its ballots are named by [`ballot_names`]. The *form* of a message is the same for all marks: its
+//! ballots are named as in [`FORM_NAMES`], and none of its names is the owner's.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,8 +11,22 @@ use quorate_threshold::theorem::Theorem;
 use quorate_threshold::{Threshold, ThresholdFact};
 use serde::{Deserialize, Serialize};
 
-/// The names of the ballots of a state or a message, in ascending order.
-pub const BALLOT_NAMES: [&str; 6] = ["b1", "b2", "b3", "b4", "b5", "b6"];
+/// The most ballots in one variable or message.
+pub const DATUM_BALLOTS_MAX: usize = 4;
+
+/// The names of the ballots in the form of a message, in ascending order.
+pub const FORM_NAMES: [&str; DATUM_BALLOTS_MAX] = ["b1", "b2", "b3", "b4"];
+
+/// Returns the names of the ballots of a datum, of which so many are below and above c.
+///
+/// # Panics
+/// If either number is above [`DATUM_BALLOTS_MAX`].
+pub fn ballot_names(below: usize, has_c: bool, above: usize) -> Vec<&'static str> {
+    let mut names = ["y", "z", "a", "b"][DATUM_BALLOTS_MAX - below..].to_vec();
+    names.extend(has_c.then_some("c"));
+    names.extend(&["d", "e", "g", "h"][..above]);
+    names
+}
 
 /// The requirements that hold if at most one value is ever decided.
 pub const AGREEMENT: [&str; 3] = ["agreement", "uniform-agreement", "irrevocability"];
@@ -43,7 +58,7 @@ pub struct Certificate {
     /// The text of each message that can be sent, with the index of its home. A message whose steps
     /// change no variable may have none.
     pub messages: Homes,
-    /// The text of the message, and the threshold, of the decisive rules.
+    /// The form of the message, and the threshold, of the decisive rules.
     pub decisive: Vec<(String, Threshold)>,
     /// The facts about thresholds that the proof uses, each with the solver's certificate for its
     /// automaton, at the sizes of the theorem and with crashes.

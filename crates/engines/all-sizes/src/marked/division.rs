@@ -28,7 +28,8 @@ impl Division {
     pub(super) fn extend(&mut self, variables: Vec<Variable>) -> bool {
         let known = self.variables.len();
         for variable in variables.into_iter().skip(known) {
-            let is_in_main = self.is_whole || variable.kind == VariableKind::Timer;
+            let is_in_main =
+                self.is_whole || matches!(variable.kind, VariableKind::Timer | VariableKind::Role);
             self.part_of.push(if is_in_main { MAIN } else { self.part_count() });
             self.variables.push(variable);
         }

@@ -11,6 +11,8 @@ pub(super) enum Interruption {
     Refused(String),
     /// The division into parts has changed, so the lists must begin again.
     NewParts,
+    /// The message of a step has got its first home, where the step must be run instead.
+    NewHome,
 }
 
 pub(super) type Result<T> = std::result::Result<T, Interruption>;

@@ -1,14 +1,21 @@
-//! Runs one stimulus in one state in every way: for each order of the ballots, and each answer to
-//! each question of the handler.
+//! Runs one stimulus in one state in every way: for each order of the ballots that their classes
+//! allow, and each answer to each question of the handler.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_threshold::voting::machine::{
-    Answer, Datum, Effects, Event, Pattern, Question, Reply, VariableKind,
+    Answer, Datum, Dict, Effects, Event, Party, Question, Reply,
 };
 
+use super::Few;
+use super::classes::{C, Class, placements};
 use super::division::Division;
 use super::effort::{Effort, Interruption, Result};
 use super::handlers::{Call, Handlers};
-use super::rules::{Counting, MAIN, Size, ThresholdId, orders};
+use super::rules::{
+    Content, ContentId, Counting, Entries, MAIN, NOWHERE, Numbered, Selection, Size, ThresholdId,
+    orders,
+};
 
 /// The most questions of one step. A loop over voters or choices has no such bound.
 const QUESTIONS_MAX: usize = 100;
@@ -16,76 +23,53 @@ const QUESTIONS_MAX: usize = 100;
 /// The most ballots that one step may see.
 const STEP_BALLOTS_MAX: usize = 12;
 
-/// The distance between the ballots of a state. It can be halved for each further ballot.
-pub(super) const SPACING: u64 = 1 << 32;
-
-/// A content that a variable has in some listed state.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Listed {
-    pub(super) pattern: Pattern,
-    pub(super) ballot_count: u8,
-    pub(super) has_voters: bool,
+/// A list from which a step takes data that its state does not have.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Source {
+    /// The contents of a variable of another part.
+    Variable(usize),
+    /// The entries of a family of dicts.
+    Family(u32),
 }
 
-/// A step that has had some answers.
-#[derive(Clone, Debug)]
-pub(super) struct Execution {
-    pub(super) call: Call,
-    /// All ballots of the state, the event and the answers, in ascending order.
-    pub(super) ballots: Vec<u64>,
-    pub(super) drawn: Option<u64>,
-    /// The variables of other parts that the step has read.
-    pub(super) foreign: Vec<(usize, Datum)>,
-    /// The size of the set in each register, and whether it has the sender, if that is known.
-    pub(super) registers: Vec<(Size, Option<bool>)>,
-    pub(super) counting: Vec<Counting>,
+/// The data that have been listed so far.
+#[derive(Default)]
+pub(super) struct Stock {
+    pub(super) contents: Numbered<Content>,
+    /// The contents that each variable can have when another part reads it.
+    pub(super) readable: Vec<Numbered<ContentId>>,
+    pub(super) entries: BTreeMap<u32, Numbered<Class>>,
 }
 
-impl Execution {
-    pub(super) fn new(event: Event, ballots: Vec<u64>, sizes: &[Size]) -> Self {
-        Self {
-            call: Call { event, answers: Vec::new(), draw: None },
-            ballots,
-            drawn: None,
-            foreign: Vec::new(),
-            registers: sizes.iter().map(|size| (*size, None)).collect(),
-            counting: Vec::new(),
+impl Stock {
+    pub(super) fn count(&self, source: Source) -> usize {
+        match source {
+            Source::Variable(variable) => self.readable[variable].len(),
+            Source::Family(family) => self.entries.get(&family).map_or(0, Numbered::len),
         }
     }
+}
 
-    pub(super) fn add_ballots(&mut self, more: &[u64]) {
-        self.ballots.extend(more);
-        self.ballots.sort_unstable();
-        self.ballots.dedup();
+/// A set of voters during a step.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Register {
+    pub(super) size: Size,
+    /// Whether it has each [`Party`], if that is known.
+    has: [Option<bool>; 2],
+}
+
+impl Register {
+    fn new(size: Size) -> Self {
+        Self { size, has: [None; 2] }
     }
 
-    fn answered(mut self, answer: Answer) -> Self {
-        self.call.answers.push(answer);
-        self
-    }
+    /// Adds a process that was no member.
+    fn grow(&mut self, party: Party) {
+        // The sender may be the process itself, so the other party may have become a member too.
+        self.has = self.has.map(|known| known.filter(|is_member| *is_member));
+        self.has[party as usize] = Some(true);
 
-    /// Returns the executions in which it is known whether a register has the sender.
-    fn with_membership(self, register: u8) -> Vec<(Self, bool)> {
-        let (size, known) = self.registers[usize::from(register)];
-        if let Some(has_sender) = known {
-            return vec![(self, has_sender)];
-        }
-
-        let possible: &[bool] = if size == Size::Empty { &[false] } else { &[false, true] };
-        let mut results = Vec::new();
-        for &has_sender in possible {
-            let mut next = self.clone();
-            next.registers[usize::from(register)].1 = Some(has_sender);
-            next.counting.push(Counting::Finds(register, has_sender));
-            results.push((next, has_sender));
-        }
-        results
-    }
-
-    fn add_new_sender(&mut self, register: u8) {
-        let (size, has_sender) = &mut self.registers[usize::from(register)];
-        *has_sender = Some(true);
-        *size = match *size {
+        self.size = match self.size {
             Size::Empty => Size::One,
             Size::One | Size::Unknown => Size::Unknown,
             Size::Compared(threshold, before) => {
@@ -99,56 +83,126 @@ impl Execution {
                 Size::Compared(threshold, after)
             }
         };
-        self.counting.push(Counting::Adds(register));
     }
 }
 
-/// Returns each way to place so many distinct ballots, all above `floor`, among the known ones. A
-/// ballot is equal to a known one, or lies between two.
-pub(super) fn placements(known: &[u64], count: u8, floor: u64) -> Vec<Vec<u64>> {
-    if count == 0 {
-        return vec![Vec::new()];
-    }
+/// A step that has had some answers.
+#[derive(Clone, Debug)]
+pub(super) struct Execution {
+    pub(super) call: Call,
+    /// All ballots of the event and the answers, in ascending order.
+    pub(super) ballots: Few<u64>,
+    pub(super) drawn: Option<u64>,
+    /// The variables of other parts that the step has read, each with the datum that it got.
+    pub(super) foreign: Vec<(usize, ContentId, Datum)>,
+    /// Whether each [`Party`] is the owner, if the step has asked.
+    pub(super) is_owner: [Option<bool>; 2],
+    pub(super) registers: Few<Register>,
+    pub(super) counting: Few<Counting>,
+}
 
-    let mut places = Vec::new();
-    let mut previous = floor;
-    for &ballot in known.iter().filter(|ballot| **ballot > floor) {
-        assert!(ballot - previous > 1, "a step has too few ballots to use up the spacing");
-        places.extend([previous.midpoint(ballot), ballot]);
-        previous = ballot;
-    }
-    places.push(previous + SPACING);
-
-    let mut all = Vec::new();
-    for lowest in places {
-        for mut higher in placements(known, count - 1, lowest) {
-            higher.insert(0, lowest);
-            all.push(higher);
+impl Execution {
+    pub(super) fn new(event: Event, sizes: &[Size]) -> Self {
+        let ballots = match &event {
+            Event::Message(message) => Few::from_slice(&message.ballots),
+            _ => Few::new(),
+        };
+        Self {
+            call: Call { event, answers: Vec::new(), draw: None },
+            ballots,
+            drawn: None,
+            foreign: Vec::new(),
+            is_owner: [None; 2],
+            registers: sizes.iter().copied().map(Register::new).collect(),
+            counting: Few::new(),
         }
     }
-    all
+
+    fn add_ballots(&mut self, more: &[u64]) {
+        self.ballots.extend_from_slice(more);
+        self.ballots.sort_unstable();
+        self.ballots.dedup();
+    }
+
+    fn answered(mut self, answer: Answer) -> Self {
+        self.call.answers.push(answer);
+        self
+    }
+
+    fn given(mut self, datum: Datum) -> Self {
+        self.add_ballots(&datum.ballots);
+        self.answered(Answer::Content(datum))
+    }
+
+    fn with_register(mut self, size: Size, counting: Counting) -> Self {
+        let register = self.registers.len() as u64;
+        self.registers.push(Register::new(size));
+        self.counting.push(counting);
+        self.answered(Answer::Number(register))
+    }
+
+    /// Returns the executions in which it is known whether a register has a process.
+    fn with_membership(self, register: u8, party: Party) -> Vec<(Self, bool)> {
+        let Register { size, has } = self.registers[usize::from(register)];
+        if let Some(is_member) = has[party as usize] {
+            return vec![(self, is_member)];
+        }
+
+        let possible: &[bool] = if size == Size::Empty { &[false] } else { &[false, true] };
+        let mut results = Vec::new();
+        for &is_member in possible {
+            let mut next = self.clone();
+            next.registers[usize::from(register)].has[party as usize] = Some(is_member);
+            next.counting.push(Counting::Finds(register, party, is_member));
+            results.push((next, is_member));
+        }
+        results
+    }
+
+    /// Returns the executions after a process is added, with an entry if the register has a dict.
+    fn with_member(self, register: u8, party: Party, entry: Option<u8>) -> Vec<Self> {
+        let mut all = Vec::new();
+        for (mut next, is_member) in self.with_membership(register, party) {
+            if !is_member {
+                next.registers[usize::from(register)].grow(party);
+            }
+            if !is_member || entry.is_some() {
+                next.counting.push(Counting::Adds(register, party, entry.unwrap_or(0)));
+            }
+            all.push(next.answered(Answer::Done));
+        }
+        all
+    }
 }
 
 /// How an execution ends: with its effects, or with the text of a failure.
-pub(super) type Ending = std::result::Result<Effects, String>;
+pub(super) type Outcome = std::result::Result<Effects, String>;
+
+/// A variable of the part whose step is run.
+pub(super) struct OwnVariable {
+    pub(super) variable: usize,
+    pub(super) content: ContentId,
+    pub(super) registers: Vec<u8>,
+}
 
 /// The surroundings of the steps of one part in one state.
 pub(super) struct Runner<'a, 'm> {
     pub(super) handlers: &'a mut Handlers<'m>,
     pub(super) effort: &'a Effort<'a>,
     pub(super) division: &'a mut Division,
+    pub(super) stock: &'a mut Stock,
     pub(super) part: usize,
-    /// The variables of the part, each with its content.
-    pub(super) own: &'a [(usize, Datum)],
-    /// The contents that each variable can have when another part reads it.
-    pub(super) listed: &'a [Vec<Listed>],
-    /// The variables of other parts that have been asked for.
-    pub(super) asked: Vec<usize>,
+    pub(super) own: &'a [OwnVariable],
+
+    /// The indices in `own` of the variables that some execution has asked for.
+    pub(super) read: BTreeSet<usize>,
+    /// The lists that some execution has taken data from, each with its length at the first time.
+    pub(super) sources: BTreeMap<Source, usize>,
 }
 
 impl Runner<'_, '_> {
     /// Returns every complete execution that extends this one.
-    pub(super) fn complete(&mut self, first: Execution) -> Result<Vec<(Execution, Ending)>> {
+    pub(super) fn complete(&mut self, first: Execution) -> Result<Vec<(Execution, Outcome)>> {
         let mut complete = Vec::new();
         let mut pending = vec![first];
         while let Some(execution) = pending.pop() {
@@ -184,7 +238,7 @@ impl Runner<'_, '_> {
             _ => None,
         };
         self.division.widen(self.part, message, wanted);
-        Err(Interruption::NewParts)
+        Err(if self.part == NOWHERE { Interruption::NewHome } else { Interruption::NewParts })
     }
 
     /// Fails with a new division if the machine has found a variable that it lacks.
@@ -214,95 +268,106 @@ impl Runner<'_, '_> {
             let is_unchanged = execution
                 .foreign
                 .iter()
-                .any(|(read, before)| read == variable && before == content);
+                .any(|(read, _, before)| read == variable && before == content);
             if !is_boot && !is_unchanged {
                 self.require_home(execution, part)?;
             }
         }
 
-        if !is_boot && !effects.decisions.is_empty() {
+        let has_output = !effects.decisions.is_empty() || !effects.leads.is_empty();
+        if !is_boot && has_output {
             self.require_home(execution, MAIN)?;
         }
         Ok(())
     }
 
     /// Returns the execution with each possible answer to its question.
-    fn answers(&mut self, mut execution: Execution, question: Question) -> Result<Vec<Execution>> {
-        let is_free = matches!(question, Question::Variable(_) | Question::Choice(_));
+    fn answers(&mut self, execution: Execution, question: Question) -> Result<Vec<Execution>> {
+        let is_free = matches!(
+            question,
+            Question::Variable(_)
+                | Question::Choice(_)
+                | Question::IsOwner(_)
+                | Question::IsMarked(_)
+        );
         if !is_free && execution.call.event != Event::Boot {
             self.require_home(&execution, MAIN)?;
         }
 
-        let mut all = Vec::new();
-        match question {
-            Question::Variable(variable) => return self.contents(execution, variable),
-            Question::BallotAbove(above) => return Self::draws(&execution, above),
+        Ok(match question {
+            Question::Variable(variable) => self.contents(execution, variable)?,
+            Question::BallotAbove(above) => Self::draws(&execution, above)?,
+            Question::EpochAbove(above) => {
+                self.handlers.has_epochs = true;
+                Self::draws(&execution, above)?
+            }
+            Question::IsMarked(ballot) => vec![execution.answered(Answer::Truth(ballot == C))],
+            Question::IsOwner(party) => Self::ownerships(&execution, party),
             Question::Choice(options) => {
-                for option in 0..options {
-                    self.effort.spend(1)?;
-                    all.push(execution.clone().answered(Answer::Number(option.into())));
-                }
+                self.effort.spend(options.into())?;
+                let choose =
+                    |option: u32| execution.clone().answered(Answer::Number(option.into()));
+                (0..options).map(choose).collect()
             }
-            Question::NewVoters => {
-                let register = execution.registers.len() as u64;
-                execution.registers.push((Size::Empty, None));
-                execution.counting.push(Counting::New);
-                all.push(execution.answered(Answer::Number(register)));
+
+            Question::NewVoters => vec![execution.with_register(Size::Empty, Counting::New)],
+            Question::ForgottenVoters => {
+                vec![execution.with_register(Size::Unknown, Counting::Forgotten)]
             }
-            Question::HasSender(register) => {
-                for (next, has_sender) in execution.with_membership(register) {
-                    all.push(next.answered(Answer::Truth(has_sender)));
-                }
+            Question::Has(register, party) => {
+                let known = execution.with_membership(register, party).into_iter();
+                known.map(|(next, is_member)| next.answered(Answer::Truth(is_member))).collect()
             }
-            Question::AddSender(register) => {
-                for (mut next, has_sender) in execution.with_membership(register) {
-                    if !has_sender {
-                        next.add_new_sender(register);
-                    }
-                    all.push(next.answered(Answer::Done));
-                }
+            Question::Add(register, party) => execution.with_member(register, party, None),
+            Question::Insert(dict, party, entry) => {
+                let index = self.add_entry(dict.family, &entry)?;
+                execution.with_member(dict.register, party, Some(index))
             }
+            Question::Highest(dict, order) => self.selections(&execution, dict, order),
             Question::HasAtLeast(register, threshold) => {
                 let threshold = self.handlers.threshold(threshold)?;
                 let results = [(orders::LESS, false), (orders::EQUAL | orders::GREATER, true)];
-                all = self.tests(&execution, register, threshold, &results);
+                self.tests(&execution, register, threshold, &results)
             }
             Question::HasExactly(register, threshold) => {
                 let threshold = self.handlers.threshold(threshold)?;
                 let results =
                     [(orders::LESS, false), (orders::EQUAL, true), (orders::GREATER, false)];
-                all = self.tests(&execution, register, threshold, &results);
+                self.tests(&execution, register, threshold, &results)
             }
-        }
-        Ok(all)
+        })
+    }
+
+    fn note_source(&mut self, source: Source) {
+        self.sources.entry(source).or_insert(self.stock.count(source));
     }
 
     fn contents(&mut self, execution: Execution, variable: usize) -> Result<Vec<Execution>> {
         self.require_known(variable)?;
-        if let Some((_, content)) = self.own.iter().find(|(own, _)| *own == variable) {
-            return Ok(vec![execution.answered(Answer::Content(content.clone()))]);
+        if let Some(index) = self.own.iter().position(|own| own.variable == variable) {
+            self.read.insert(index);
+            let OwnVariable { content, registers, .. } = &self.own[index];
+            let data = self.stock.contents[*content].class.data(&execution.ballots);
+            let with_voters = data.map(|datum| Datum { voters: registers.clone(), ..datum });
+            return Ok(with_voters.map(|datum| execution.clone().given(datum)).collect());
         }
 
         let declared = &self.division.variables[variable];
-        if execution.call.event == Event::Boot && declared.kind != VariableKind::Durable {
+        if execution.call.event == Event::Boot && !declared.kind.survives_crash() {
             let initial = Datum { pattern: declared.initial, ..Datum::default() };
-            return Ok(vec![execution.answered(Answer::Content(initial))]);
+            return Ok(vec![execution.given(initial)]);
         }
 
-        if !self.asked.contains(&variable) {
-            self.asked.push(variable);
-        }
+        self.note_source(Source::Variable(variable));
         let mut all = Vec::new();
-        for listed in &self.listed[variable] {
-            if listed.has_voters {
+        for id in self.stock.readable[variable].all.clone() {
+            if !self.stock.contents[id].sizes.is_empty() {
                 self.require_home(&execution, MAIN)?;
             }
-            for ballots in placements(&execution.ballots, listed.ballot_count, 0) {
+            for datum in self.stock.contents[id].class.data(&execution.ballots) {
                 let mut next = execution.clone();
-                next.add_ballots(&ballots);
-                let content = Datum { pattern: listed.pattern, ballots, voters: Vec::new() };
-                next.foreign.push((variable, content.clone()));
-                all.push(next.answered(Answer::Content(content)));
+                next.foreign.push((variable, id, datum.clone()));
+                all.push(next.given(datum));
             }
         }
         Ok(all)
@@ -314,8 +379,10 @@ impl Runner<'_, '_> {
             return Err(Interruption::Refused(why.into()));
         }
 
+        let mut with_c = execution.clone();
+        with_c.add_ballots(&[C]);
         let mut all = Vec::new();
-        for ballots in placements(&execution.ballots, 1, above) {
+        for ballots in placements(&with_c.ballots, 1, above, u64::MAX) {
             let mut next = execution.clone();
             next.add_ballots(&ballots);
             next.drawn = Some(ballots[0]);
@@ -323,6 +390,52 @@ impl Runner<'_, '_> {
             all.push(next.answered(Answer::Number(ballots[0])));
         }
         Ok(all)
+    }
+
+    fn ownerships(execution: &Execution, party: Party) -> Vec<Execution> {
+        let mut all = Vec::new();
+        for is_owner in [false, true] {
+            if execution.is_owner[party as usize].is_none_or(|known| known == is_owner) {
+                let mut next = execution.clone();
+                next.is_owner[party as usize] = Some(is_owner);
+                all.push(next.answered(Answer::Truth(is_owner)));
+            }
+        }
+        all
+    }
+
+    /// Lists an entry, and returns its index in its family.
+    fn add_entry(&mut self, family: u32, entry: &Datum) -> Result<u8> {
+        let index = self.stock.entries.entry(family).or_default().number(Class::of(entry));
+        if index >= Entries::BITS as usize {
+            return Err(Interruption::Refused(format!(
+                "a dict by sender has over {} kinds of entry; keep only the vote in it",
+                Entries::BITS
+            )));
+        }
+        Ok(index as u8)
+    }
+
+    /// Returns an execution for each entry of a family. The worlds know which of them a dict has.
+    fn selections(&mut self, execution: &Execution, dict: Dict, order: u32) -> Vec<Execution> {
+        let Dict { register, family } = dict;
+        let reached = match execution.registers[usize::from(register)].size {
+            Size::Compared(threshold, known) if known & orders::LESS == 0 => Some(threshold),
+            _ => None,
+        };
+
+        self.note_source(Source::Family(family));
+        let entries = self.stock.entries.get(&family).map_or(&[][..], |entries| &entries.all);
+        let mut all = Vec::new();
+        for (entry, class) in (0..).zip(entries) {
+            for datum in class.data(&execution.ballots) {
+                let mut next = execution.clone();
+                let selection = Selection { register, family, order, entry, reached };
+                next.counting.push(Counting::Selects(selection));
+                all.push(next.given(datum));
+            }
+        }
+        all
     }
 
     /// Returns an execution for each of the results that a test can have. A result is some orders,
@@ -334,7 +447,7 @@ impl Runner<'_, '_> {
         threshold: ThresholdId,
         results: &[(u8, bool)],
     ) -> Vec<Execution> {
-        let size = execution.registers[usize::from(register)].0;
+        let size = execution.registers[usize::from(register)].size;
         let possible = match size {
             Size::Empty if self.handlers.is_positive[threshold] => orders::LESS,
             Size::One if self.handlers.is_positive[threshold] => orders::LESS | orders::EQUAL,
@@ -349,26 +462,12 @@ impl Runner<'_, '_> {
             }
             let mut next = execution.clone();
             if size != Size::Empty {
-                next.registers[usize::from(register)].0 =
+                next.registers[usize::from(register)].size =
                     Size::Compared(threshold, possible & orders);
             }
             next.counting.push(Counting::Tests(register, threshold, orders != orders::LESS));
             all.push(next.answered(Answer::Truth(answer)));
         }
         all
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The orders of two chains with ties are counted by the Delannoy numbers.
-    #[test]
-    fn every_order_of_new_and_known_ballots_is_tried_once() {
-        let known = [SPACING, 2 * SPACING, 3 * SPACING];
-        let counts = [0, 1, 2, 3].map(|count| placements(&known, count, 0).len());
-        assert_eq!(counts, [1, 7, 25, 63]);
-        assert_eq!(placements(&known, 1, 2 * SPACING).len(), 3);
     }
 }

@@ -4,7 +4,8 @@
 //! their ranks among those that the step has seen. So one call serves for all states that differ
 //! only in what the step has not asked for.
 
-use std::rc::Rc;
+use std::collections::BTreeSet;
+use std::collections::hash_map::Entry;
 
 use quorate_threshold::theorem::Sizes;
 use quorate_threshold::voting::machine::{Answer, Datum, Event, Machine, Question, Reply};
@@ -19,7 +20,7 @@ use super::rules::{Numbered, ThresholdId};
 const THRESHOLDS_MAX: usize = 12;
 
 /// An event with the answers so far.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Call {
     pub(super) event: Event,
     pub(super) answers: Vec<Answer>,
@@ -28,6 +29,58 @@ pub(super) struct Call {
 }
 
 impl Call {
+    /// Returns the ballots that the step has seen, in ascending order.
+    fn ballots(&self) -> Vec<u64> {
+        let mut ballots = Vec::with_capacity(8);
+        if let Event::Message(message) = &self.event {
+            ballots.extend(&message.ballots);
+        }
+        for (index, answer) in self.answers.iter().enumerate() {
+            match answer {
+                Answer::Content(content) => ballots.extend(&content.ballots),
+                Answer::Number(ballot) if self.draw == Some(index) => ballots.push(*ballot),
+                _ => {}
+            }
+        }
+        ballots.sort_unstable();
+        ballots.dedup();
+        ballots
+    }
+
+    /// Returns numbers that are equal for two calls if the machine gets the same of both. A pattern
+    /// says how many ballots, names and sets follow it.
+    fn key(&self, rank: impl Fn(u64) -> u64) -> Vec<u64> {
+        let mut key = Vec::with_capacity(32);
+        let add = |key: &mut Vec<u64>, Datum { pattern, ballots, names, voters }: &Datum| {
+            key.push(u64::from(*pattern));
+            key.extend(ballots.iter().map(|ballot| rank(*ballot)));
+            key.extend(names.iter().map(|is_owner| u64::from(*is_owner)));
+            key.extend(voters.iter().map(|register| u64::from(*register)));
+        };
+
+        match &self.event {
+            Event::Boot => key.push(0),
+            Event::Input(value) => key.extend([1, u64::from(*value)]),
+            Event::Timer(timer) => key.extend([2, *timer as u64]),
+            Event::Message(message) => {
+                key.push(3);
+                add(&mut key, message);
+            }
+        }
+
+        // The earlier answers determine the question, and so the kind of each answer.
+        for (index, answer) in self.answers.iter().enumerate() {
+            match answer {
+                Answer::Content(content) => add(&mut key, content),
+                Answer::Number(ballot) if self.draw == Some(index) => key.push(rank(*ballot)),
+                Answer::Number(number) => key.push(*number),
+                Answer::Truth(truth) => key.push(u64::from(*truth)),
+                Answer::Done => key.push(0),
+            }
+        }
+        key
+    }
+
     fn each_ballot(&mut self, mut visit: impl FnMut(&mut u64)) {
         if let Event::Message(message) = &mut self.event {
             message.ballots.iter_mut().for_each(&mut visit);
@@ -46,7 +99,10 @@ pub(super) struct Handlers<'a> {
     pub(super) machine: &'a mut dyn Machine,
     /// The work of one call of the machine.
     call_cost: u64,
-    replies: FxHashMap<Call, Rc<Reply>>,
+    replies: FxHashMap<Vec<u64>, Reply>,
+    comparisons: FxHashMap<(u32, [Datum; 2]), bool>,
+    /// Whether some step has drawn a ballot that other processes can get too.
+    pub(super) has_epochs: bool,
 
     sizes: Sizes,
     pub(super) thresholds: Numbered<Threshold>,
@@ -60,6 +116,8 @@ impl<'a> Handlers<'a> {
             machine,
             call_cost,
             replies: FxHashMap::default(),
+            comparisons: FxHashMap::default(),
+            has_epochs: false,
             sizes,
             thresholds: Numbered::default(),
             is_positive: Vec::new(),
@@ -84,21 +142,17 @@ impl<'a> Handlers<'a> {
 
     /// Returns the machine's reply, with the ballots numbered as in the call.
     pub(super) fn reply(&mut self, call: &Call, effort: &Effort<'_>) -> Result<Reply> {
-        let mut ranked = call.clone();
-        let mut seen = Vec::new();
-        ranked.each_ballot(|ballot| seen.push(*ballot));
-        seen.sort_unstable();
-        seen.dedup();
-        ranked.each_ballot(|ballot| *ballot = seen.partition_point(|other| other <= ballot) as u64);
+        let seen = call.ballots();
+        let rank = |ballot: u64| seen.partition_point(|other| *other <= ballot) as u64;
 
         effort.spend(1)?;
-        let mut reply = match self.replies.get(&ranked) {
-            Some(known) => Reply::clone(known),
-            None => {
+        let mut reply = match self.replies.entry(call.key(rank)) {
+            Entry::Occupied(known) => known.get().clone(),
+            Entry::Vacant(unknown) => {
                 effort.spend(self.call_cost)?;
-                let reply = self.machine.run(&ranked.event, &ranked.answers);
-                self.replies.insert(ranked, Rc::new(reply.clone()));
-                reply
+                let mut ranked = call.clone();
+                ranked.each_ballot(|ballot| *ballot = rank(*ballot));
+                unknown.insert(self.machine.run(&ranked.event, &ranked.answers)).clone()
             }
         };
 
@@ -115,12 +169,43 @@ impl<'a> Handlers<'a> {
         }
         Ok(reply)
     }
+
+    /// Returns true if a dict may have the entry `low` although `high` is its highest.
+    pub(super) fn is_at_most(
+        &mut self,
+        order: u32,
+        low: &Datum,
+        high: &Datum,
+        effort: &Effort<'_>,
+    ) -> Result<bool> {
+        let seen = BTreeSet::from_iter(low.ballots.iter().chain(&high.ballots));
+        let mut ranked = [low.clone(), high.clone()];
+        for ballot in ranked.iter_mut().flat_map(|entry| &mut entry.ballots) {
+            *ballot = seen.iter().filter(|other| ***other <= *ballot).count() as u64;
+        }
+
+        effort.spend(1)?;
+        let key = (order, ranked);
+        if let Some(known) = self.comparisons.get(&key) {
+            return Ok(*known);
+        }
+        effort.spend(self.call_cost)?;
+        let result = self.machine.is_at_most(order, &key.1[0], &key.1[1]);
+        let result = result.map_err(Interruption::Refused)?;
+        self.comparisons.insert(key, result);
+        Ok(result)
+    }
 }
 
 fn each_ballot_of(reply: &mut Reply, mut visit: impl FnMut(&mut u64)) {
     match reply {
         // The default ballot is 0 in every numbering.
-        Reply::Asks(Question::BallotAbove(above)) if *above != 0 => visit(above),
+        Reply::Asks(
+            Question::BallotAbove(ballot)
+            | Question::EpochAbove(ballot)
+            | Question::IsMarked(ballot),
+        ) if *ballot != 0 => visit(ballot),
+        Reply::Asks(Question::Insert(_, _, entry)) => entry.ballots.iter_mut().for_each(visit),
         Reply::Done(effects) => {
             let partial = effects.partial_writes.iter_mut().flatten();
             let written = effects.writes.iter_mut().chain(partial).map(|(_, datum)| datum);
@@ -130,6 +215,9 @@ fn each_ballot_of(reply: &mut Reply, mut visit: impl FnMut(&mut u64)) {
             }
             for (ballot, _) in &mut effects.votes {
                 visit(ballot);
+            }
+            for (term, _) in effects.leads.iter_mut().filter(|(term, _)| *term != 0) {
+                visit(term);
             }
         }
         _ => {}

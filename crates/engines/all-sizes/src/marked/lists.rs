@@ -1,23 +1,28 @@
 //! Lists every state of every part and every message that a run of any size can have, and turns
 //! each step between them into a rule.
 
-use quorate_threshold::voting::machine::{Datum, Effects, Event, Pattern, VariableKind, Writes};
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
+
+use quorate_threshold::voting::machine::{Datum, Effects, Event, Party, VariableKind, Writes};
 use rustc_hash::FxHashMap;
 
-use super::certificate::BALLOT_NAMES;
+use super::Few;
+use super::certificate::DATUM_BALLOTS_MAX;
+use super::classes::{C, Class, Places};
 use super::division::Division;
 use super::effort::{Effort, Interruption, Result};
-use super::executions::{Ending, Execution, Listed, Runner, SPACING, placements};
+use super::executions::{Execution, Outcome, OwnVariable, Runner, Source, Stock};
 use super::handlers::Handlers;
 use super::rules::{
-    Content, MAIN, NOWHERE, Numbered, Ranks, Rule, Rules, Size, State, StateId, Stimulus,
+    Content, ContentId, Counting, Edge, Ending, Entries, Flags, MAIN, MessageId, NOWHERE, Numbered,
+    Rule, RuleId, Rules, State, StateId, Stimulus,
 };
 
-/// The most contents of one variable. A counter or a growing container has more.
-const CONTENTS_MAX: usize = 600;
-
-/// The most ballots in one variable or message.
-const DATUM_BALLOTS_MAX: usize = 4;
+/// The most contents of one variable, and the most messages. A counter or a growing container has
+/// more.
+const CONTENTS_MAX: usize = 2_000;
 
 /// Returns the rules of the handlers. With `is_whole`, a process has only one part.
 pub(super) fn rules(
@@ -31,49 +36,25 @@ pub(super) fn rules(
     loop {
         let mut lists = Lists::new(handlers, effort, &mut division, has_restarts);
         match lists.saturate() {
-            Ok(()) => return Ok(lists.into_rules()),
+            Ok(()) => return lists.into_rules(),
             Err(Interruption::NewParts) => {}
             Err(interruption) => return Err(interruption),
         }
     }
 }
 
-/// The rules for one stimulus in one state.
-struct Entry {
-    rules: Vec<Rule>,
-    /// Each variable of another part that was read, with the number of its contents at that time.
-    read: Vec<(usize, usize)>,
+/// The rules for one stimulus in all states that agree in what its steps ask for.
+struct Batch {
+    rules: Vec<RuleId>,
+    /// The lists that the steps have taken data from, each with its length at that time.
+    sources: BTreeMap<Source, usize>,
 }
 
-/// A state whose ballots have numbers, and whose sets of voters are in registers.
-#[derive(Clone)]
-struct Snapshot {
-    part: usize,
-    is_up: bool,
-    has_input: bool,
-    has_decided: bool,
-    contents: Vec<(usize, Datum)>,
-}
-
-impl Snapshot {
-    /// Applies those of the writes that are to this part.
-    fn apply(&mut self, writes: &Writes) {
-        for (variable, content) in &mut self.contents {
-            if let Some((_, new)) = writes.iter().find(|(written, _)| written == variable) {
-                content.clone_from(new);
-            }
-        }
-    }
-
-    fn ballots(&self) -> Vec<u64> {
-        let mut ballots = Vec::new();
-        for (_, content) in &self.contents {
-            ballots.extend(&content.ballots);
-        }
-        ballots.sort_unstable();
-        ballots.dedup();
-        ballots
-    }
+/// The batches whose steps have asked for the same variables of their part.
+struct Memo {
+    /// The indices of those variables in the part.
+    read: BTreeSet<usize>,
+    batches: FxHashMap<Vec<Option<ContentId>>, Rc<Batch>>,
 }
 
 struct Lists<'a, 'm> {
@@ -83,12 +64,16 @@ struct Lists<'a, 'm> {
     has_restarts: bool,
 
     parts: Vec<Vec<usize>>,
+    stock: Stock,
+    /// The content of each variable before the first boot.
+    initial: Vec<ContentId>,
     states: Numbered<State>,
-    /// Each pattern that is sent, with the number of its ballots.
-    messages: Numbered<(Pattern, u8)>,
-    /// The contents that each variable can have when another part reads it.
-    listed: Vec<Vec<Listed>>,
-    entries: FxHashMap<(StateId, Stimulus), Entry>,
+    messages: Numbered<Class>,
+    rules: Numbered<Rule>,
+
+    memos: FxHashMap<(usize, Stimulus), Vec<Memo>>,
+    /// For each state, each stimulus that has been run in it, with its batch and its edges.
+    expansions: Vec<BTreeMap<Stimulus, (Rc<Batch>, Vec<Edge>)>>,
 }
 
 impl<'a, 'm> Lists<'a, 'm> {
@@ -98,76 +83,120 @@ impl<'a, 'm> Lists<'a, 'm> {
         division: &'a mut Division,
         has_restarts: bool,
     ) -> Self {
+        let mut stock = Stock::default();
+        let mut initial = Vec::new();
+        for variable in &division.variables {
+            let class = Class::of(&Datum { pattern: variable.initial, ..Datum::default() });
+            initial.push(stock.contents.number(Content { class, sizes: Few::new() }));
+            stock.readable.push(Numbered::default());
+        }
+
         Self {
             parts: division.parts(),
-            listed: vec![Vec::new(); division.variables.len()],
             handlers,
             effort,
             division,
             has_restarts,
+            stock,
+            initial,
             states: Numbered::default(),
             messages: Numbered::default(),
-            entries: FxHashMap::default(),
+            rules: Numbered::default(),
+            memos: FxHashMap::default(),
+            expansions: Vec::new(),
         }
     }
 
     fn saturate(&mut self) -> Result<()> {
         for part in 0..self.parts.len() {
-            let initial = |variable: &usize| (*variable, self.initial(*variable));
-            let contents = self.parts[part].iter().map(initial).collect();
-            let blank =
-                Snapshot { part, is_up: false, has_input: false, has_decided: false, contents };
-            let (state, ..) = self.add_state(&blank, &[])?;
+            let contents =
+                self.parts[part].iter().map(|variable| self.initial[*variable]).collect();
+            let state = self.add_state(State { part, flags: Flags::default(), contents })?;
             assert_eq!(state, part, "the first states are in the order of their parts");
         }
 
-        // A pass that computes nothing has seen all states, messages and contents.
-        let mut is_complete = false;
-        while !is_complete {
-            is_complete = true;
-            let mut state = 0;
-            while state < self.states.len() {
-                for stimulus in self.stimuli(state) {
-                    if !self.is_up_to_date(state, stimulus) {
-                        let entry = self.entry(state, stimulus)?;
-                        self.entries.insert((state, stimulus), entry);
-                        is_complete = false;
-                    }
+        // Stale batches wait until nothing else is new, so that one repetition covers much.
+        loop {
+            while self.expand_states()? {}
+            if !self.forget_stale_batches() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Runs each stimulus in each state in which it has not been run. Returns false if there is none.
+    fn expand_states(&mut self) -> Result<bool> {
+        let mut has_expanded = false;
+        let mut state = 0;
+        while state < self.states.len() {
+            let stimuli = self.stimuli(state);
+            if stimuli.len() > self.expansions[state].len() {
+                has_expanded = true;
+                self.expand_state(state, stimuli)?;
+            }
+            state += 1;
+        }
+        Ok(has_expanded)
+    }
+
+    fn expand_state(&mut self, state: StateId, stimuli: Vec<Stimulus>) -> Result<()> {
+        for stimulus in stimuli {
+            if self.expansions[state].contains_key(&stimulus) {
+                continue;
+            }
+            match self.expand(state, stimulus) {
+                Err(Interruption::NewHome) => {
+                    // What the message has caused so far stays listed, but no edge leads to it.
+                    let (messages, division) = (&self.messages, &self.division);
+                    self.expansions[state].retain(|stimulus, _| match *stimulus {
+                        Stimulus::Message(id) => division.home(messages[id].pattern) == NOWHERE,
+                        _ => true,
+                    });
+                    return Ok(());
                 }
-                state += 1;
+                result => result?,
             }
         }
         Ok(())
     }
 
-    fn initial(&self, variable: usize) -> Datum {
-        Datum { pattern: self.division.variables[variable].initial, ..Datum::default() }
-    }
+    /// Forgets the batches whose sources have grown. Returns false if there is none.
+    fn forget_stale_batches(&mut self) -> bool {
+        let is_fresh = |batch: &Batch| {
+            batch.sources.iter().all(|(source, count)| self.stock.count(*source) == *count)
+        };
 
-    fn is_up_to_date(&self, state: StateId, stimulus: Stimulus) -> bool {
-        let Some(entry) = self.entries.get(&(state, stimulus)) else { return false };
-        entry.read.iter().all(|(variable, count)| self.listed[*variable].len() == *count)
+        let mut has_forgotten = false;
+        for memo in self.memos.values_mut().flatten() {
+            memo.batches.retain(|_, batch| is_fresh(batch));
+        }
+        for expansions in &mut self.expansions {
+            let count = expansions.len();
+            expansions.retain(|_, (batch, _)| is_fresh(batch));
+            has_forgotten |= expansions.len() < count;
+        }
+        has_forgotten
     }
 
     fn stimuli(&self, id: StateId) -> Vec<Stimulus> {
         let state = &self.states[id];
-        if !state.is_up {
+        if !state.flags.is_up {
             return vec![Stimulus::Boot];
         }
 
         let mut stimuli = Vec::new();
-        if state.part == MAIN && !state.has_input {
+        if state.part == MAIN && !state.flags.has_input {
             stimuli.extend((0..self.handlers.machine.value_count()).map(Stimulus::Input));
         }
-        for (&variable, content) in self.parts[state.part].iter().zip(&state.contents) {
-            let declared = &self.division.variables[variable];
-            if declared.kind == VariableKind::Timer && content.pattern != declared.initial {
+        for (&variable, &content) in self.parts[state.part].iter().zip(&state.contents) {
+            let is_timer = self.division.variables[variable].kind == VariableKind::Timer;
+            if is_timer && content != self.initial[variable] {
                 stimuli.push(Stimulus::Timer(variable));
             }
         }
-        for &(pattern, _) in &self.messages.all {
-            if self.division.home(pattern) == state.part {
-                stimuli.push(Stimulus::Message(pattern));
+        for (message, class) in self.messages.all.iter().enumerate() {
+            if self.division.home(class.pattern) == state.part {
+                stimuli.push(Stimulus::Message(message));
             }
         }
         if self.has_restarts {
@@ -176,300 +205,350 @@ impl<'a, 'm> Lists<'a, 'm> {
         stimuli
     }
 
-    fn snapshot(&self, id: StateId) -> Snapshot {
+    /// Finds the edges of one stimulus in one state, and lists their targets.
+    fn expand(&mut self, source: StateId, stimulus: Stimulus) -> Result<()> {
+        let mut before = self.states[source].clone();
+        if let Stimulus::Timer(timer) = stimulus {
+            let index = self.parts[MAIN].iter().position(|variable| *variable == timer);
+            before.contents[index.expect("the main part has the timers")] = self.initial[timer];
+        }
+
+        let batch = self.batch(&before, stimulus)?;
+        self.effort.spend(1 + batch.rules.len() as u64 / 4)?;
+        let mut edges = Vec::new();
+        for &rule in &batch.rules {
+            for after in self.targets(&before, &self.rules[rule]) {
+                let is_same = after == self.states[source];
+                let target = if is_same { source } else { self.add_state(after)? };
+                edges.push(Edge { rule, target });
+            }
+        }
+        self.expansions[source].insert(stimulus, (batch, edges));
+        Ok(())
+    }
+
+    /// Returns the states after a rule.
+    fn targets(&self, before: &State, rule: &Rule) -> Vec<State> {
+        let mut after = before.clone();
+        for &(index, content) in &rule.writes {
+            after.contents[index] = content;
+        }
+
+        if rule.ending == Ending::Complete {
+            after.flags.is_up = true;
+            after.flags.has_input |= matches!(rule.stimulus, Stimulus::Input(_));
+            after.flags.has_decided |= !rule.decisions.is_empty();
+        }
+        if rule.ending != Ending::Crash {
+            return vec![after];
+        }
+
+        for (&variable, content) in self.parts[after.part].iter().zip(&mut after.contents) {
+            if !self.division.variables[variable].kind.survives_crash() {
+                *content = self.initial[variable];
+            }
+        }
+
+        // A crash may cut short the step of an input, even after its handler, because that step also
+        // handles the messages to the process itself. The input is then given again.
+        let mut targets = vec![State { flags: Flags::default(), ..after.clone() }];
+        if before.flags.has_input {
+            targets.push(State { flags: Flags { has_input: true, ..Flags::default() }, ..after });
+        }
+        targets
+    }
+
+    fn add_state(&mut self, state: State) -> Result<StateId> {
+        let id = self.states.number(state);
+        if id < self.expansions.len() {
+            return Ok(id);
+        }
+        self.expansions.push(BTreeMap::new());
+        self.effort.spend(2)?;
+
+        // The steps of other parts read no volatile variable of a process that is down.
         let state = &self.states[id];
-        let ballots =
-            Vec::from_iter((1..=state.ballot_count).map(|rank| u64::from(rank) * SPACING));
-
-        let mut contents = Vec::new();
-        for (&variable, content) in self.parts[state.part].iter().zip(&state.contents) {
-            let Content { pattern, voters, .. } = content.clone();
-            contents.push((
-                variable,
-                Datum { pattern, ballots: content.ballots.select(&ballots), voters },
-            ));
-        }
-        let State { part, is_up, has_input, has_decided, .. } = *state;
-        Snapshot { part, is_up, has_input, has_decided, contents }
-    }
-
-    fn crashed(&self, mut snapshot: Snapshot) -> Snapshot {
-        for (variable, content) in &mut snapshot.contents {
-            if self.division.variables[*variable].kind != VariableKind::Durable {
-                *content = self.initial(*variable);
+        for (&variable, &content) in self.parts[state.part].iter().zip(&state.contents) {
+            let declared = &self.division.variables[variable];
+            if !state.flags.is_up && !declared.kind.survives_crash() {
+                continue;
+            }
+            if self.stock.readable[variable].number(content) >= CONTENTS_MAX {
+                return Err(Interruption::Refused(format!(
+                    "{} has over {CONTENTS_MAX} values; count voters in a set, and number the \
+                     attempts with ballots",
+                    declared.name
+                )));
             }
         }
-        Snapshot { is_up: false, has_decided: false, ..snapshot }
+        Ok(id)
     }
 
-    /// Lists a state. Returns it with its ballots, and with the register of each set of voters.
-    fn add_state(
-        &mut self,
-        snapshot: &Snapshot,
-        registers: &[(Size, Option<bool>)],
-    ) -> Result<(StateId, Vec<u64>, Vec<u8>)> {
-        let ballots = snapshot.ballots();
-        if ballots.len() > BALLOT_NAMES.len() {
-            return Err(Interruption::Refused(format!(
-                "a process keeps over {} ballots at once; keep only the latest of each kind",
-                BALLOT_NAMES.len()
-            )));
+    /// Returns what a batch depends on: the variables that were `read`, and those with voters,
+    /// because their sets have the first registers.
+    fn key(&self, state: &State, read: &BTreeSet<usize>) -> Vec<Option<ContentId>> {
+        let mut key = Vec::with_capacity(state.contents.len());
+        for (index, &content) in state.contents.iter().enumerate() {
+            let has_voters = !self.stock.contents[content].sizes.is_empty();
+            key.push((has_voters || read.contains(&index)).then_some(content));
         }
+        key
+    }
 
-        let (mut contents, mut kept) = (Vec::new(), Vec::new());
-        for (variable, content) in &snapshot.contents {
-            self.add_content(*variable, content, snapshot.is_up)?;
-
-            let mut voters = Vec::new();
-            for register in &content.voters {
-                if kept.contains(register) {
-                    let name = &self.division.variables[*variable].name;
-                    let why = format!("{name} shares a set of voters; give it a set of its own");
-                    return Err(Interruption::Refused(why));
-                }
-                voters.push(kept.len() as u8);
-                kept.push(*register);
+    fn batch(&mut self, state: &State, stimulus: Stimulus) -> Result<Rc<Batch>> {
+        for memo in self.memos.get(&(state.part, stimulus)).into_iter().flatten() {
+            if let Some(batch) = memo.batches.get(&self.key(state, &memo.read)) {
+                return Ok(Rc::clone(batch));
             }
-            let ranks = Ranks::of(&content.ballots, &ballots);
-            contents.push(Content { pattern: content.pattern, ballots: ranks, voters });
         }
 
-        let Snapshot { part, is_up, has_input, has_decided, .. } = *snapshot;
-        let sizes = kept.iter().map(|register| registers[usize::from(*register)].0).collect();
-        let ballot_count = ballots.len() as u8;
-        let state = State { part, is_up, has_input, has_decided, contents, ballot_count, sizes };
-        Ok((self.states.number(state), ballots, kept))
+        let (batch, read) = self.run(state, stimulus)?;
+        let batch = Rc::new(batch);
+        let key = self.key(state, &read);
+        let memos = self.memos.entry((state.part, stimulus)).or_default();
+        let index = memos.iter().position(|memo| memo.read == read).unwrap_or(memos.len());
+        if index == memos.len() {
+            memos.push(Memo { read, batches: FxHashMap::default() });
+        }
+        memos[index].batches.insert(key, Rc::clone(&batch));
+        Ok(batch)
     }
 
-    /// Notes a content for the steps of other parts. Those read no volatile variable of a process
-    /// that is down.
-    fn add_content(&mut self, variable: usize, content: &Datum, is_up: bool) -> Result<()> {
-        let declared = &self.division.variables[variable];
-        let listed = Listed {
-            pattern: content.pattern,
-            ballot_count: content.ballots.len() as u8,
-            has_voters: !content.voters.is_empty(),
+    /// Runs the handler of a stimulus. Also returns the variables of the part that it has read.
+    fn run(&mut self, state: &State, stimulus: Stimulus) -> Result<(Batch, BTreeSet<usize>)> {
+        let (mut own, mut sizes) = (Vec::new(), Vec::new());
+        for (&variable, &content) in self.parts[state.part].iter().zip(&state.contents) {
+            let first = sizes.len() as u8;
+            sizes.extend(&self.stock.contents[content].sizes);
+            let registers = (first..sizes.len() as u8).collect();
+            own.push(OwnVariable { variable, content, registers });
+        }
+
+        let events = match stimulus {
+            Stimulus::Boot | Stimulus::Crash => vec![Event::Boot],
+            Stimulus::Input(value) => vec![Event::Input(value)],
+            Stimulus::Timer(timer) => vec![Event::Timer(timer)],
+            Stimulus::Message(id) => self.messages[id].data(&[]).map(Event::Message).collect(),
         };
-        let is_readable = is_up || declared.kind == VariableKind::Durable;
-        if !is_readable || self.listed[variable].contains(&listed) {
-            return Ok(());
-        }
-
-        let name = &declared.name;
-        // A set changes in place, so the disk after only some records would have no known size.
-        if listed.has_voters && declared.kind == VariableKind::Durable {
-            let why = format!("{name} keeps voters on disk; count them anew after a restart");
-            return Err(Interruption::Refused(why));
-        }
-        if content.ballots.len() > DATUM_BALLOTS_MAX {
-            let why = format!("{name} holds ever more ballots; keep only the latest");
-            return Err(Interruption::Refused(why));
-        }
-        if self.listed[variable].len() >= CONTENTS_MAX {
-            return Err(Interruption::Refused(format!(
-                "{name} has over {CONTENTS_MAX} values; count voters in a set, and number the \
-                 attempts with ballots"
-            )));
-        }
-        self.listed[variable].push(listed);
-        Ok(())
-    }
-
-    fn add_message(&mut self, message: &Datum) -> Result<()> {
-        if message.ballots.len() > DATUM_BALLOTS_MAX {
-            let why = format!("a message has over {DATUM_BALLOTS_MAX} ballots");
-            return Err(Interruption::Refused(why));
-        }
-        if self.messages.number((message.pattern, message.ballots.len() as u8)) >= CONTENTS_MAX {
-            let why = format!("there are over {CONTENTS_MAX} messages; send no counter");
-            return Err(Interruption::Refused(why));
-        }
-        Ok(())
-    }
-
-    /// Computes the rules for one stimulus in one state.
-    fn entry(&mut self, source: StateId, stimulus: Stimulus) -> Result<Entry> {
-        let mut before = self.snapshot(source);
-        let ballots = before.ballots();
-        let sizes = self.states[source].sizes.clone();
-        let begin = |event| Execution::new(event, ballots.clone(), &sizes);
-
-        let mut firsts = Vec::new();
-        match stimulus {
-            Stimulus::Crash => {
-                let empty = begin(Event::Boot);
-                let blank = blank_rule(source, stimulus, &ballots, &empty);
-                return Ok(Entry {
-                    rules: self.crashes(&blank, before, &empty)?,
-                    read: Vec::new(),
-                });
-            }
-            Stimulus::Boot => firsts.push(begin(Event::Boot)),
-            Stimulus::Input(value) => firsts.push(begin(Event::Input(value))),
-            Stimulus::Timer(timer) => {
-                before.apply(&vec![(timer, self.initial(timer))]);
-                firsts.push(begin(Event::Timer(timer)));
-            }
-            Stimulus::Message(pattern) => {
-                let listed = self.messages.all.iter().find(|(known, _)| *known == pattern);
-                for own in placements(&ballots, listed.expect("it has been sent").1, 0) {
-                    let message = Datum { pattern, ballots: own.clone(), voters: Vec::new() };
-                    let mut first = begin(Event::Message(message));
-                    first.add_ballots(&own);
-                    firsts.push(first);
-                }
-            }
-        }
+        let [event] = <[Event; 1]>::try_from(events).expect("a datum alone has one numbering");
+        let first = Execution::new(event, &sizes);
 
         let mut runner = Runner {
             handlers: self.handlers,
             effort: self.effort,
             division: self.division,
-            part: before.part,
-            own: &before.contents,
-            listed: &self.listed,
-            asked: Vec::new(),
+            stock: &mut self.stock,
+            part: state.part,
+            own: &own,
+            read: BTreeSet::new(),
+            sources: BTreeMap::new(),
         };
-        let mut endings = Vec::new();
-        for first in firsts {
-            // A part without variables has nothing to boot.
-            if stimulus == Stimulus::Boot && before.part == NOWHERE {
-                endings.push((first, Ok(Effects::default())));
-            } else {
-                endings.extend(runner.complete(first)?);
+        // A crash has no handler, and a part without variables has nothing to boot.
+        let is_empty_boot = stimulus == Stimulus::Boot && state.part == NOWHERE;
+        let outcomes = if stimulus == Stimulus::Crash || is_empty_boot {
+            vec![(first, Ok(Effects::default()))]
+        } else {
+            runner.complete(first)?
+        };
+        let Runner { read, sources, .. } = runner;
+
+        let mut rules = BTreeSet::new();
+        for (execution, outcome) in outcomes {
+            self.effort.spend(1)?;
+            for rule in self.rules_of(state.part, stimulus, &own, &execution, outcome)? {
+                rules.insert(self.rules.number(rule));
             }
         }
-        let read = runner.asked.iter().map(|asked| (*asked, self.listed[*asked].len())).collect();
+        Ok((Batch { rules: rules.into_iter().collect(), sources }, read))
+    }
+
+    /// Returns the rule of a complete execution, and one for each crash between its records.
+    fn rules_of(
+        &mut self,
+        part: usize,
+        stimulus: Stimulus,
+        own: &[OwnVariable],
+        execution: &Execution,
+        outcome: Outcome,
+    ) -> Result<Vec<Rule>> {
+        // Each boot is an instance of a rule in every part, so one part can have its effects.
+        let has_effects = stimulus != Stimulus::Boot || part == MAIN;
+        let mut rule = blank_rule(stimulus, execution, has_effects);
+        let effects = match outcome {
+            _ if stimulus == Stimulus::Crash => {
+                return Ok(vec![Rule { ending: Ending::Crash, ..rule }]);
+            }
+            Ok(effects) => effects,
+            Err(text) if has_effects => {
+                return Ok(vec![Rule { ending: Ending::Failure(text), ..rule }]);
+            }
+            Err(_) => return Ok(Vec::new()),
+        };
+
+        // A step that is cut short may have had its outputs.
+        if has_effects {
+            rule.votes.extend(effects.votes.iter().map(|&(ballot, value)| (value, ballot.cmp(&C))));
+            for &(term, leadership) in &effects.leads {
+                rule.leads.push((leadership, (term != 0).then(|| term.cmp(&C))));
+            }
+            rule.decisions = effects.decisions.into();
+        }
 
         let mut rules = Vec::new();
-        for (execution, ending) in endings {
-            let blank = blank_rule(source, stimulus, &ballots, &execution);
-            self.add_rules(blank, &before, &execution, ending, &mut rules)?;
+        for stored in effects.partial_writes.iter().filter(|_| self.has_restarts) {
+            rules.push((Ending::Crash, stored));
         }
-        Ok(Entry { rules, read })
-    }
+        rules.push((Ending::Complete, &effects.writes));
 
-    /// Returns the rules of a crash. A crash may cut short the step of an input, even after its
-    /// handler, because that step also handles the messages to the process itself. The input is
-    /// then given again.
-    fn crashes(&mut self, rule: &Rule, at: Snapshot, execution: &Execution) -> Result<Vec<Rule>> {
-        let down = self.crashed(at);
-        let mut rules = vec![self.with_target(rule.clone(), &down, execution)?];
-        if down.has_input {
-            let without_input = Snapshot { has_input: false, ..down };
-            rules.push(self.with_target(rule.clone(), &without_input, execution)?);
+        let mut all = Vec::new();
+        for (ending, writes) in rules {
+            let mut rule = Rule { ending, ..rule.clone() };
+            self.add_writes(&mut rule, own, execution, writes)?;
+            if rule.ending == Ending::Complete && has_effects {
+                for (audience, message) in &effects.sends {
+                    rule.sends.push((*audience, self.add_message(message)?));
+                }
+            }
+            all.push(rule);
         }
-        Ok(rules)
+        Ok(all)
     }
 
-    fn with_target(&mut self, rule: Rule, after: &Snapshot, execution: &Execution) -> Result<Rule> {
-        self.effort.spend(2)?;
-        let (target, ballots, kept) = self.add_state(after, &execution.registers)?;
-        Ok(Rule { target, of_target: Ranks::of(&ballots, &execution.ballots), kept, ..rule })
-    }
-
-    /// Adds the rule of a complete execution, and one for each crash between its records.
-    fn add_rules(
+    /// Gives a rule those of the writes that are to its part, and the sets of voters after it.
+    fn add_writes(
         &mut self,
-        mut rule: Rule,
-        before: &Snapshot,
+        rule: &mut Rule,
+        own: &[OwnVariable],
         execution: &Execution,
-        ending: Ending,
-        rules: &mut Vec<Rule>,
+        writes: &Writes,
     ) -> Result<()> {
-        // Each boot is an instance of a rule in every part, so one part can have its effects.
-        let has_effects = rule.stimulus != Stimulus::Boot || before.part == MAIN;
-        let effects = match ending {
-            Ok(effects) => effects,
-            Err(text) => {
-                rules.extend(has_effects.then_some(Rule { failure: Some(text), ..rule }));
-                return Ok(());
-            }
-        };
-        let ranks = |ballots: &[u64]| Ranks::of(ballots, &execution.ballots);
+        for (index, OwnVariable { variable, content, registers }) in own.iter().enumerate() {
+            // A set changes in place, so its variable changes even without a write.
+            let (class, registers) = match writes.iter().find(|(written, _)| written == variable) {
+                Some((_, datum)) => (Class::of(datum), &datum.voters),
+                None if registers.is_empty() => continue,
+                None => (self.stock.contents[*content].class.clone(), registers),
+            };
 
-        // A vote counts once it is stored, so a step that is cut short may have cast its votes.
-        if has_effects {
-            rule.votes
-                .extend(effects.votes.iter().map(|&(ballot, value)| (value, ranks(&[ballot]))));
-        }
-        if self.has_restarts {
-            for writes in &effects.partial_writes {
-                let mut cut_short = before.clone();
-                cut_short.apply(writes);
-                rules.extend(self.crashes(&rule, cut_short, execution)?);
+            let declared = &self.division.variables[*variable];
+            let name = &declared.name;
+            if !registers.is_empty() && declared.kind.survives_crash() {
+                let why = format!("{name} keeps voters on disk; count them anew after a restart");
+                return Err(Interruption::Refused(why));
             }
+            if usize::from(class.places.count()) > DATUM_BALLOTS_MAX {
+                let why = format!("{name} holds ever more ballots; keep only the latest");
+                return Err(Interruption::Refused(why));
+            }
+
+            let mut sizes = Few::new();
+            for register in registers {
+                if rule.kept.contains(register) {
+                    let why = format!("{name} shares a set of voters; give it a set of its own");
+                    return Err(Interruption::Refused(why));
+                }
+                rule.kept.push(*register);
+                sizes.push(execution.registers[usize::from(*register)].size);
+            }
+            rule.writes.push((index, self.stock.contents.number(Content { class, sizes })));
         }
 
-        if has_effects {
-            for (audience, message) in &effects.sends {
-                self.add_message(message)?;
-                rule.sends.push((*audience, message.pattern, ranks(&message.ballots)));
-            }
-            rule.decisions = effects.decisions;
+        if rule.ending == Ending::Crash {
+            rule.kept.clear();
         }
-
-        let mut after = Snapshot { is_up: true, ..before.clone() };
-        after.apply(&effects.writes);
-        after.has_input |= matches!(rule.stimulus, Stimulus::Input(_));
-        after.has_decided |= !rule.decisions.is_empty();
-        rules.push(self.with_target(rule, &after, execution)?);
+        let before = own.iter().flat_map(|variable| &variable.registers);
+        rule.keeps_voters = rule.counting.is_empty() && rule.kept.iter().eq(before);
         Ok(())
     }
 
-    fn into_rules(mut self) -> Rules {
-        let mut of_state = Vec::new();
-        for state in 0..self.states.len() {
-            let mut by_stimulus = Vec::new();
-            for stimulus in self.stimuli(state) {
-                let entry = self.entries.remove(&(state, stimulus));
-                by_stimulus.push((stimulus, entry.expect("the lists are complete").rules));
+    fn add_message(&mut self, message: &Datum) -> Result<MessageId> {
+        if message.ballots.len() > DATUM_BALLOTS_MAX {
+            let why = format!("a message has over {DATUM_BALLOTS_MAX} ballots");
+            return Err(Interruption::Refused(why));
+        }
+        let id = self.messages.number(Class::of(message));
+        if id >= CONTENTS_MAX {
+            let why = format!("there are over {CONTENTS_MAX} messages; send no counter");
+            return Err(Interruption::Refused(why));
+        }
+        Ok(id)
+    }
+
+    /// Returns for each entry of a family those that may be at most as high in an order.
+    fn at_most(&mut self, family: u32, order: u32) -> Result<Vec<Entries>> {
+        let classes = &self.stock.entries[&family].all;
+        let mut table = vec![0; classes.len()];
+        for (highest, lower) in classes.iter().zip(&mut table) {
+            let high = highest.data(&[]).next().expect("a datum has a numbering");
+            for (index, class) in classes.iter().enumerate() {
+                for low in class.data(&high.ballots) {
+                    if self.handlers.is_at_most(order, &low, &high, self.effort)? {
+                        *lower |= 1 << index;
+                    }
+                }
             }
-            of_state.push(by_stimulus);
+        }
+        Ok(table)
+    }
+
+    fn into_rules(mut self) -> Result<Rules> {
+        let mut orders = BTreeSet::new();
+        for counting in self.rules.all.iter().flat_map(|rule| &rule.counting) {
+            if let Counting::Selects(selection) = counting {
+                orders.insert((selection.family, selection.order));
+            }
+        }
+        let mut at_most = FxHashMap::default();
+        for (family, order) in orders {
+            at_most.insert((family, order), self.at_most(family, order)?);
         }
 
-        let with_home =
-            |&(pattern, count): &(Pattern, u8)| (pattern, count, self.division.home(pattern));
-        Rules {
-            variables: self.division.variables.clone(),
-            messages: self.messages.all.iter().map(with_home).collect(),
-            parts: self.parts,
-            states: self.states.all,
-            thresholds: self.handlers.thresholds.all.clone(),
-            of_state,
-            value_count: self.handlers.machine.value_count(),
+        let mut edges = Vec::new();
+        for expansions in self.expansions {
+            edges.push(expansions.into_values().flat_map(|(_, edges)| edges).collect());
         }
+
+        Ok(Rules {
+            variables: self.division.variables.clone(),
+            parts: self.parts,
+            contents: self.stock.contents.all,
+            states: self.states.all,
+            homes: self
+                .messages
+                .all
+                .iter()
+                .map(|class| self.division.home(class.pattern))
+                .collect(),
+            messages: self.messages.all,
+            thresholds: self.handlers.thresholds.all.clone(),
+            rules: self.rules.all,
+            edges,
+            at_most,
+            has_epochs: self.handlers.has_epochs,
+            value_count: self.handlers.machine.value_count(),
+        })
     }
 }
 
-/// Returns the rule of an execution, as if it had no effects. `held` are the source's ballots.
-fn blank_rule(source: StateId, stimulus: Stimulus, held: &[u64], execution: &Execution) -> Rule {
-    let ranks = |ballots: &[u64]| Ranks::of(ballots, &execution.ballots);
-    let of_message = match &execution.call.event {
-        Event::Message(message) => ranks(&message.ballots),
-        _ => Ranks::default(),
-    };
-
-    let mut foreign = Vec::new();
-    for (variable, content) in &execution.foreign {
-        foreign.push((*variable, content.pattern, ranks(&content.ballots)));
-    }
-
+/// Returns the rule of an execution, as if it changed nothing. The voters of a boot belong to the
+/// part that has its effects.
+fn blank_rule(stimulus: Stimulus, execution: &Execution, has_effects: bool) -> Rule {
+    let highest: Ordering = Places::of(&execution.ballots).highest();
     Rule {
         stimulus,
-        source,
-        target: source,
-        failure: None,
-        ballot_count: execution.ballots.len() as u8,
-        of_source: ranks(held),
-        of_target: ranks(held),
-        of_message,
-        drawn: ranks(execution.drawn.as_slice()),
-        foreign,
-        counting: execution.counting.clone(),
-        kept: Vec::new(),
+        ending: Ending::Complete,
+        writes: Few::new(),
+        foreign: execution.foreign.iter().map(|(variable, id, _)| (*variable, *id)).collect(),
+        is_owner: execution.is_owner[Party::Itself as usize],
+        is_sender_owner: execution.is_owner[Party::Sender as usize],
+        drawn: execution.drawn.map(|ballot| ballot.cmp(&C)),
+        highest,
+        counting: if has_effects { execution.counting.clone() } else { Few::new() },
+        kept: Few::new(),
+        keeps_voters: false,
         sends: Vec::new(),
         votes: Vec::new(),
-        decisions: Vec::new(),
+        leads: Vec::new(),
+        decisions: Few::new(),
     }
 }

@@ -6,19 +6,18 @@ use std::rc::Rc;
 use quorate_threshold::Group;
 use quorate_threshold::ThresholdFact;
 use quorate_threshold::theorem::Theorem;
-use quorate_threshold::voting::machine::Machine;
+use quorate_threshold::voting::machine::{Claim, Machine, OwnRequirement};
 use rustc_hash::FxHashMap;
 
-use super::agreement::{self, Agreement};
 use super::alarm::Alarm;
 use super::arithmetic::{self, Facts};
 use super::certificate::{
-    AGREEMENT, BALLOT_NAMES, Certificate, Homes, NO_FAILURE, ONE_VALUE_CHOSEN, Part, TERMINATION,
-    VALIDITY,
+    AGREEMENT, Certificate, Homes, NO_FAILURE, ONE_VALUE_CHOSEN, Part, TERMINATION, VALIDITY,
 };
 use super::effort::{Effort, Interruption, Result};
 use super::handlers::Handlers;
-use super::rules::{NOWHERE, Rules, Stimulus};
+use super::rules::{Ending, NOWHERE, Rules, Stimulus};
+use super::safety::{self, Agreement};
 use super::words::Writer;
 use super::worlds::Worlds;
 use super::{lists, termination};
@@ -47,7 +46,9 @@ impl From<Interruption> for Obstacle {
         match interruption {
             Interruption::Budget => Self::Budget,
             Interruption::Refused(why) => Self::Refused(why),
-            Interruption::NewParts => unreachable!("the lists begin again with new parts"),
+            Interruption::NewParts | Interruption::NewHome => {
+                unreachable!("the lists follow each change of the division")
+            }
         }
     }
 }
@@ -76,6 +77,7 @@ pub struct Prover<'a> {
     handlers: Handlers<'a>,
     effort: Effort<'a>,
     theorem: Theorem,
+    own_requirements: Vec<OwnRequirement>,
     /// The rules with which the fewest requirements were left unproved.
     rules: Option<Rc<Rules>>,
     /// The requirements that those rules leave unproved at a single size, by its facts.
@@ -93,15 +95,21 @@ impl<'a> Prover<'a> {
     /// one call of the machine, and `must_stop` gets all work so far.
     ///
     /// # Panics
-    /// If the theorem has a requirement that [is not covered](is_covered).
+    /// If the theorem has a requirement that [is not covered](is_covered), and is none of the
+    /// machine's own.
     pub fn new(
         machine: &'a mut dyn Machine,
         call_cost: u64,
         theorem: Theorem,
         must_stop: &'a dyn Fn(u64) -> bool,
     ) -> Self {
-        assert!(theorem.requirements.iter().all(|name| is_covered(name)));
+        let own_requirements = machine.own_requirements();
+        let is_known = |name: &String| {
+            is_covered(name) || own_requirements.iter().any(|own| own.name == *name)
+        };
+        assert!(theorem.requirements.iter().all(is_known));
         Self {
+            own_requirements,
             handlers: Handlers::new(machine, call_cost, theorem.sizes),
             effort: Effort::new(must_stop),
             theorem,
@@ -170,13 +178,24 @@ impl<'a> Prover<'a> {
         let mut theorem = self.theorem.clone();
         theorem.requirements.retain(|name| alarms.iter().all(|(unproved, _)| unproved != name));
         let is_proved = |name: &str| theorem.requirements.iter().any(|proved| proved == name);
+        let has_proved = |claim| {
+            self.own_requirements.iter().any(|own| own.claim == claim && is_proved(&own.name))
+        };
 
-        let mut writer = Writer { machine: self.handlers.machine, rules: &rules, values };
+        let mut writer = Writer::new(self.handlers.machine, &rules, values);
         let mut sentences = Vec::new();
         if let Some((case, world)) = &agreement.example
-            && AGREEMENT.into_iter().any(is_proved)
+            && (AGREEMENT.into_iter().any(is_proved) || has_proved(Claim::Agreement))
         {
             sentences = writer.invariant(case, world);
+        }
+        if has_proved(Claim::OneLeader) {
+            sentences.push(
+                "Say that a process leads in some term, and mark the quorum that it has counted \
+                 last before that. No marked process can be counted by a second leader of that \
+                 term, and every quorum has a marked member."
+                    .into(),
+            );
         }
         if is_proved(TERMINATION) {
             sentences.push(
@@ -193,7 +212,7 @@ impl<'a> Prover<'a> {
         }
         let mut decisive = Vec::new();
         for &(pattern, threshold) in &agreement.decisive {
-            decisive.push((writer.message(pattern), rules.thresholds[threshold].clone()));
+            decisive.push((writer.form(pattern), rules.thresholds[threshold].clone()));
         }
         let (parts, messages) = listed_texts(&mut writer)?;
 
@@ -203,22 +222,28 @@ impl<'a> Prover<'a> {
     }
 
     fn outcome(&self, rules: &Rules, facts: &Facts) -> Result<Outcome> {
-        let worlds = Worlds::new(rules, &self.effort);
-        let agreement = agreement::prove(&worlds, facts)?;
+        let worlds = Worlds::new(rules, facts, &self.effort);
+        let agreement = safety::prove_agreement(&worlds)?;
 
         // No rule follows a failure, so nothing is proved unless failures are ruled out.
-        let may_fail = agreement.alarm.is_some() && rules.all().any(|rule| rule.failure.is_some());
+        let has_failure = rules.rules.iter().any(|rule| matches!(rule.ending, Ending::Failure(_)));
+        let may_fail = agreement.alarm.is_some() && has_failure;
         let mut alarms = Vec::new();
         for name in &self.theorem.requirements {
-            let alarm = if AGREEMENT.contains(&name.as_str()) || may_fail {
+            let own = (0..).zip(&self.own_requirements).find(|(_, own)| own.name == *name);
+            let alarm = if may_fail {
+                agreement.alarm.clone()
+            } else if let Some((index, own)) = own {
+                match own.claim {
+                    Claim::Agreement => agreement.alarm.clone(),
+                    Claim::OneLeader => safety::prove_one_leader(&worlds, index)?,
+                }
+            } else if AGREEMENT.contains(&name.as_str()) {
                 agreement.alarm.clone()
             } else if VALIDITY.contains(&name.as_str()) {
-                agreement::prove_validity(&worlds)?
+                safety::prove_validity(&worlds)?
             } else if name == ONE_VALUE_CHOSEN {
-                match &agreement.open {
-                    Some(open) => agreement::prove_one_value_chosen(&worlds, open, facts)?,
-                    None => agreement.alarm.clone(),
-                }
+                safety::prove_one_value_chosen(&worlds)?
             } else if name == TERMINATION {
                 termination::prove(rules, facts, &self.effort)?
             } else {
@@ -232,16 +257,15 @@ impl<'a> Prover<'a> {
 
 /// Returns true if a step other than a boot depends on a variable of another part.
 fn reads_other_parts(rules: &Rules) -> bool {
-    let mut contents = BTreeMap::<usize, BTreeSet<_>>::new();
-    for rule in rules.all().filter(|rule| rule.stimulus != Stimulus::Boot) {
-        for (variable, pattern, ranks) in &rule.foreign {
-            if ranks.count() > 0 {
+    let mut first_read = BTreeMap::new();
+    for rule in rules.rules.iter().filter(|rule| rule.stimulus != Stimulus::Boot) {
+        for &(variable, content) in &rule.foreign {
+            if *first_read.entry(variable).or_insert(content) != content {
                 return true;
             }
-            contents.entry(*variable).or_default().insert(*pattern);
         }
     }
-    contents.values().any(|patterns| patterns.len() > 1)
+    false
 }
 
 /// Returns the parts and the messages of a certificate.
@@ -259,13 +283,13 @@ fn listed_texts(writer: &mut Writer<'_>) -> Result<(Vec<Part>, Homes)> {
     }
     for (id, state) in rules.states.iter().enumerate() {
         if let Some(index) = index_of(state.part) {
-            parts[index].states.insert(writer.contents(id, &BALLOT_NAMES));
+            parts[index].states.insert(writer.contents(id));
         }
     }
 
     let mut messages = BTreeMap::new();
-    for &(pattern, _, home) in &rules.messages {
-        let text = writer.message(pattern);
+    for (message, &home) in rules.homes.iter().enumerate() {
+        let text = writer.message(message);
         if messages.insert(text.clone(), index_of(home)).is_some() {
             return Err(Interruption::Refused(format!(
                 "two different messages are both written `{text}`; give them different labels"

@@ -1,69 +1,31 @@
 //! The states of parts and the rules between them: all that the proof knows of the handlers.
-//!
-//! The ballots of a state or a rule are known only by their *ranks*, which count from 0 in
-//! ascending order. A *position* says where one further ballot, c, lies among them: 0 is below all,
-//! 1 is equal to the lowest, 2 is just above the lowest, and so on.
 
+use std::cmp::Ordering;
 use std::hash::Hash;
-use std::ops::{Index, RangeInclusive};
+use std::ops::Index;
 
 use quorate_threshold::Threshold;
-use quorate_threshold::voting::machine::{Audience, Pattern, Variable};
+use quorate_threshold::voting::machine::{Audience, Party, Variable};
 use rustc_hash::FxHashMap;
 
-/// The index of the part that has the timers and the two flags.
+use super::Few;
+use super::classes::Class;
+
+/// The index of the part that has the timers, the voters, the role and the two flags.
 pub(super) const MAIN: usize = 0;
 
 /// The index of the part without variables, which is the home of messages that change nothing.
 pub(super) const NOWHERE: usize = 1;
 
-/// Some ballots of a state or a rule. Bit k stands for the ballot with rank k.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub(super) struct Ranks(pub(super) u32);
-
-impl Ranks {
-    /// Returns the ranks that some ballots have among all, which are sorted.
-    pub(super) fn of(some: &[u64], all: &[u64]) -> Self {
-        let mut bits = 0;
-        for ballot in some {
-            bits |= 1 << all.binary_search(ballot).expect("a step has only ballots that it got");
-        }
-        Self(bits)
-    }
-
-    pub(super) fn count(self) -> u8 {
-        self.0.count_ones() as u8
-    }
-
-    /// Returns those of all ballots that have these ranks.
-    pub(super) fn select(self, all: &[u64]) -> Vec<u64> {
-        (0..all.len()).filter(|rank| self.0 >> rank & 1 == 1).map(|rank| all[rank]).collect()
-    }
-
-    /// Returns the position of c among these ballots, given its position among all.
-    pub(super) fn position(self, among_all: u8) -> u8 {
-        let rank = among_all / 2;
-        let below = (self.0 & ((1 << rank) - 1)).count_ones() as u8;
-        let is_equal = among_all % 2 == 1 && self.0 >> rank & 1 == 1;
-        2 * below + u8::from(is_equal)
-    }
-
-    /// Returns true if c is one of these ballots.
-    pub(super) fn has_c(self, among_all: u8) -> bool {
-        self.position(among_all) % 2 == 1
-    }
-
-    /// Compares the highest of these ballots with c. Without any, the result is `Less`.
-    pub(super) fn compare_highest(self, among_all: u8) -> std::cmp::Ordering {
-        (2 * self.count()).cmp(&(self.position(among_all) + 1))
-    }
-}
-
-/// The index of a threshold in [`Rules::thresholds`].
+/// The indices in the lists of [`Rules`].
 pub(super) type ThresholdId = usize;
-
-/// The index of a state in [`Rules::states`].
 pub(super) type StateId = usize;
+pub(super) type ContentId = usize;
+pub(super) type MessageId = usize;
+pub(super) type RuleId = usize;
+
+/// Some entries of a family of dicts. Bit k stands for the k-th. A plain set has only bit 0.
+pub(super) type Entries = u128;
 
 /// The ways in which a size may compare with a threshold, as bits.
 pub(super) mod orders {
@@ -87,43 +49,45 @@ pub(super) enum Size {
 /// The content of one variable in a state.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Content {
-    pub(super) pattern: Pattern,
-    pub(super) ballots: Ranks,
-    /// The indices of its sets of voters in [`State::sizes`].
-    pub(super) voters: Vec<u8>,
+    pub(super) class: Class,
+    /// One for each of its sets of voters.
+    pub(super) sizes: Few<Size>,
 }
 
-/// A state of one part of a process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct State {
-    pub(super) part: usize,
+/// The flags of a state. Only the main part has an input and decisions.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Flags {
     pub(super) is_up: bool,
-    /// Only the main part has this flag and the next.
     pub(super) has_input: bool,
     /// Whether the process has decided since its boot.
     pub(super) has_decided: bool,
+}
+
+/// A state of one part of a process. Its sets of voters are numbered in the order of its variables.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct State {
+    pub(super) part: usize,
+    pub(super) flags: Flags,
     /// One for each variable of the part.
-    pub(super) contents: Vec<Content>,
-    pub(super) ballot_count: u8,
-    pub(super) sizes: Vec<Size>,
+    pub(super) contents: Vec<ContentId>,
 }
 
 impl State {
     /// Returns true if termination requires a decision of a process in this state.
     pub(super) fn waits(&self) -> bool {
-        self.is_up && self.has_input && !self.has_decided
+        self.flags.is_up && self.flags.has_input && !self.flags.has_decided
     }
 }
 
 /// What causes a step.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) enum Stimulus {
     Boot,
     Crash,
     Input(u8),
     /// The timer with this index among the variables fires.
     Timer(usize),
-    Message(Pattern),
+    Message(MessageId),
 }
 
 /// What a step does with sets of voters, each of which is in a register. The first registers have
@@ -132,88 +96,115 @@ pub(super) enum Stimulus {
 pub(super) enum Counting {
     /// Takes the next register for an empty set.
     New,
-    /// Finds that the sender is in the set, or that it is not.
-    Finds(u8, bool),
-    /// Adds the sender, which was not in the set.
-    Adds(u8),
+    /// Takes the next register for a set of which nothing is known.
+    Forgotten,
+    /// Finds that a process is in the set, or that it is not.
+    Finds(u8, Party, bool),
+    /// Adds a process with the entry of this index. In a dict, it may be a member already.
+    Adds(u8, Party, u8),
     /// Finds that the set has reached a threshold, or that it has not.
     Tests(u8, ThresholdId, bool),
+    /// Takes the highest entry of a dict.
+    Selects(Selection),
 }
 
-/// What a step makes known: a message, or a vote for a value that it reports to the monitors.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) enum Signal {
-    Message(Pattern),
-    Vote(u8),
+/// The highest entry of a dict, as a step has found it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Selection {
+    pub(super) register: u8,
+    pub(super) family: u32,
+    pub(super) order: u32,
+    /// The index of the entry in its family.
+    pub(super) entry: u8,
+    /// A threshold that the dict is known to have reached.
+    pub(super) reached: Option<ThresholdId>,
 }
 
-/// One result of one stimulus in one state, for one order of all ballots.
+/// How a step ends.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) enum Ending {
+    Complete,
+    /// The process crashes, after the records that the rule writes.
+    Crash,
+    /// The handler panics or raises an exception, with this text. No step follows.
+    Failure(String),
+}
+
+/// One result of one stimulus, in all states that agree in what the step has asked for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Rule {
     pub(super) stimulus: Stimulus,
-    pub(super) source: StateId,
-    /// The state after the step. A step that fails leaves it as it was.
-    pub(super) target: StateId,
-    /// The text of a panic or an exception.
-    pub(super) failure: Option<String>,
-
-    pub(super) ballot_count: u8,
-    pub(super) of_source: Ranks,
-    pub(super) of_target: Ranks,
-    pub(super) of_message: Ranks,
-    /// The new ballot, if the step draws one.
-    pub(super) drawn: Ranks,
+    pub(super) ending: Ending,
+    /// The new content of some variables of the part, each by its index in that part.
+    pub(super) writes: Few<(usize, ContentId)>,
 
     /// Each variable of another part that the step reads, with its content.
-    pub(super) foreign: Vec<(usize, Pattern, Ranks)>,
-    pub(super) counting: Vec<Counting>,
-    /// The register of each set of voters in the target.
-    pub(super) kept: Vec<u8>,
-    pub(super) sends: Vec<(Audience, Pattern, Ranks)>,
-    pub(super) votes: Vec<(u8, Ranks)>,
-    pub(super) decisions: Vec<u8>,
+    pub(super) foreign: Vec<(usize, ContentId)>,
+    /// Whether this process is the owner, and whether the sender is, if the step has asked.
+    pub(super) is_owner: Option<bool>,
+    pub(super) is_sender_owner: Option<bool>,
+    /// How the new ballot compares with c, if the step draws one.
+    pub(super) drawn: Option<Ordering>,
+    /// How the highest ballot that the step has seen compares with c.
+    pub(super) highest: Ordering,
+
+    pub(super) counting: Few<Counting>,
+    /// The register of each set of voters after the step.
+    pub(super) kept: Few<u8>,
+    /// Whether each set of voters stays as it was, where it was.
+    pub(super) keeps_voters: bool,
+
+    pub(super) sends: Vec<(Audience, MessageId)>,
+    /// The value of each vote that is reported to the monitors, and the class of its ballot.
+    pub(super) votes: Vec<(u8, Ordering)>,
+    /// Each leadership with the class of its term, which is `None` for the default ballot.
+    pub(super) leads: Vec<(u8, Option<Ordering>)>,
+    pub(super) decisions: Few<u8>,
 }
 
 impl Rule {
-    /// Returns every position that c can have among the ballots of the rule.
-    pub(super) fn positions(&self) -> RangeInclusive<u8> {
-        0..=2 * self.ballot_count
-    }
-
-    /// Returns the pattern of the message that the step handles.
-    pub(super) fn message(&self) -> Option<Pattern> {
+    /// Returns the message that the step handles.
+    pub(super) fn message(&self) -> Option<MessageId> {
         match self.stimulus {
-            Stimulus::Message(pattern) => Some(pattern),
+            Stimulus::Message(message) => Some(message),
             _ => None,
         }
     }
 
-    pub(super) fn draws(&self) -> bool {
-        self.drawn.count() > 0
-    }
-
     /// Returns true if the step compares some voters with the threshold.
     pub(super) fn tests(&self, threshold: ThresholdId) -> bool {
-        self.counting.iter().any(|it| matches!(*it, Counting::Tests(_, id, _) if id == threshold))
+        let is_test = |counting: &Counting| match *counting {
+            Counting::Tests(_, tested, _) => tested == threshold,
+            _ => false,
+        };
+        self.counting.iter().any(is_test)
     }
 
-    pub(super) fn signals(&self) -> impl Iterator<Item = (Signal, Ranks)> {
-        let sent = self.sends.iter().map(|&(_, pattern, ranks)| (Signal::Message(pattern), ranks));
-        sent.chain(self.votes.iter().map(|&(value, ranks)| (Signal::Vote(value), ranks)))
+    /// Returns each test that succeeds, as its index in `counting`, its register and its threshold.
+    pub(super) fn quorums(&self) -> impl Iterator<Item = (usize, u8, ThresholdId)> {
+        self.counting.iter().enumerate().filter_map(|(index, counting)| match *counting {
+            Counting::Tests(register, threshold, true) => Some((index, register, threshold)),
+            _ => None,
+        })
     }
 
-    /// Returns true if the step only drops its stimulus.
-    pub(super) fn is_void(&self) -> bool {
-        self.source == self.target
-            && self.of_source == self.of_target
-            && self.kept.iter().enumerate().all(|(index, register)| index == usize::from(*register))
-            && self.failure.is_none()
-            && !self.draws()
-            && self.counting.is_empty()
+    /// Returns true if the step does nothing but, perhaps, change its state.
+    pub(super) fn is_silent(&self) -> bool {
+        self.ending == Ending::Complete
+            && self.keeps_voters
+            && self.drawn.is_none()
             && self.sends.is_empty()
             && self.votes.is_empty()
+            && self.leads.is_empty()
             && self.decisions.is_empty()
     }
+}
+
+/// A rule that applies to some state, with the state after it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(super) struct Edge {
+    pub(super) rule: RuleId,
+    pub(super) target: StateId,
 }
 
 /// Distinct items, numbered in the order in which they were added.
@@ -259,14 +250,23 @@ pub(super) struct Rules {
     pub(super) variables: Vec<Variable>,
     /// The indices of the variables of each part.
     pub(super) parts: Vec<Vec<usize>>,
+    pub(super) contents: Vec<Content>,
     /// The first states are those of the parts before the first boot, in the order of the parts.
     pub(super) states: Vec<State>,
-    /// Each pattern that is sent, with the number of its ballots and its home.
-    pub(super) messages: Vec<(Pattern, u8, usize)>,
+    /// Each message that is sent, and the home of each.
+    pub(super) messages: Vec<Class>,
+    pub(super) homes: Vec<usize>,
     /// The first is the majority, which defines when a value is chosen.
     pub(super) thresholds: Vec<Threshold>,
-    /// The rules of each state, by their stimuli.
-    pub(super) of_state: Vec<Vec<(Stimulus, Vec<Rule>)>>,
+
+    pub(super) rules: Vec<Rule>,
+    /// The edges from each state, sorted by their stimuli.
+    pub(super) edges: Vec<Vec<Edge>>,
+    /// For a family of dicts and an order: the entries that may be at most each entry.
+    pub(super) at_most: FxHashMap<(u32, u32), Vec<Entries>>,
+
+    /// Whether some step draws a ballot that other processes can get too.
+    pub(super) has_epochs: bool,
     pub(super) value_count: u8,
 }
 
@@ -274,43 +274,32 @@ impl Rules {
     /// The index of the majority among the thresholds.
     pub(super) const MAJORITY: ThresholdId = 0;
 
-    pub(super) fn from(&self, state: StateId) -> impl Iterator<Item = &Rule> {
-        self.of_state[state].iter().flat_map(|(_, rules)| rules)
+    /// Returns each rule of a state, with the state after it.
+    pub(super) fn from(&self, state: StateId) -> impl Iterator<Item = (&Rule, StateId)> {
+        self.edges[state].iter().map(|edge| (&self.rules[edge.rule], edge.target))
     }
 
-    pub(super) fn all(&self) -> impl Iterator<Item = &Rule> {
-        (0..self.states.len()).flat_map(|state| self.from(state))
+    /// Does the same for one stimulus.
+    pub(super) fn on(
+        &self,
+        state: StateId,
+        stimulus: Stimulus,
+    ) -> impl Iterator<Item = (&Rule, StateId)> {
+        let edges = &self.edges[state];
+        let first = edges.partition_point(|edge| self.rules[edge.rule].stimulus < stimulus);
+        let later = edges[first..].iter().map(|edge| (&self.rules[edge.rule], edge.target));
+        later.take_while(move |(rule, _)| rule.stimulus == stimulus)
     }
 
-    /// Returns the rules for a message in a state of its home that is up.
-    pub(super) fn on_message(&self, state: StateId, pattern: Pattern) -> &[Rule] {
-        let wanted = Stimulus::Message(pattern);
-        let found = self.of_state[state].iter().find(|(stimulus, _)| *stimulus == wanted);
-        &found.expect("each message is run in each state of its home").1
+    /// Returns the size of each set of voters of a state.
+    pub(super) fn sizes(&self, state: StateId) -> impl Iterator<Item = Size> {
+        let contents = self.states[state].contents.iter();
+        contents.flat_map(|content| self.contents[*content].sizes.iter().copied())
     }
 
-    /// Returns the number of ballots of a pattern that is sent, and its home.
-    pub(super) fn message(&self, pattern: Pattern) -> (u8, usize) {
-        let found = self.messages.iter().find(|(known, ..)| *known == pattern);
-        let (_, ballot_count, home) = found.expect("each pattern that is sent is listed");
-        (*ballot_count, *home)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::cmp::Ordering::{Equal, Greater, Less};
-
-    use super::*;
-
-    #[test]
-    fn a_position_among_three_ballots_gives_that_among_the_outer_two() {
-        let outer = Ranks(0b101);
-        let positions = Vec::from_iter((0..=6).map(|position| outer.position(position)));
-        assert_eq!(positions, [0, 1, 2, 2, 2, 3, 4]);
-
-        let highest = [4, 5, 6].map(|position| outer.compare_highest(position));
-        assert_eq!(highest, [Greater, Equal, Less]);
-        assert_eq!(Ranks(0).compare_highest(0), Less);
+    /// Returns true if all ballots of a state are below c.
+    pub(super) fn is_early(&self, state: StateId) -> bool {
+        let mut contents = self.states[state].contents.iter();
+        contents.all(|content| self.contents[*content].class.places.highest().is_lt())
     }
 }

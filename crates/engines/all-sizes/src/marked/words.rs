@@ -1,33 +1,20 @@
 //! States, messages, alarms and the invariant, in words.
 
-use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_threshold::voting::machine::{Machine, Pattern, VariableKind};
+use rustc_hash::FxHashMap;
 
 use super::alarm::Alarm;
 use super::arithmetic::Facts;
-use super::certificate::BALLOT_NAMES;
-use super::rules::{Rules, Signal, StateId};
-use super::worlds::{Case, LocatedSignal, World};
-
-/// The names of the ballots below c, of which the last is the nearest, and of those above c.
-const BELOW_C: [&str; 6] = ["w", "x", "y", "z", "a", "b"];
-const ABOVE_C: [&str; 6] = ["d", "e", "g", "h", "i", "j"];
+use super::certificate::{FORM_NAMES, ballot_names};
+use super::classes::{Class, Places};
+use super::duties::Deeds;
+use super::rules::{MessageId, Rules, StateId, ThresholdId};
+use super::worlds::{Case, World};
 
 /// The most states or messages that one sentence lists.
 const LISTED_MAX: usize = 8;
-
-/// Returns the names of so many ballots, among which c has this position.
-fn names_around_c(count: u8, position: u8) -> Vec<&'static str> {
-    let below = usize::from(position / 2);
-    let mut names = BELOW_C[BELOW_C.len() - below..].to_vec();
-    if position % 2 == 1 {
-        names.push("c");
-    }
-    names.extend(&ABOVE_C[..usize::from(count) - names.len()]);
-    names
-}
 
 /// Joins some texts, each in quotes.
 fn list(texts: &BTreeSet<String>) -> String {
@@ -39,40 +26,68 @@ fn list(texts: &BTreeSet<String>) -> String {
 }
 
 pub(super) struct Writer<'a> {
-    pub(super) machine: &'a mut dyn Machine,
+    machine: &'a mut dyn Machine,
     pub(super) rules: &'a Rules,
     /// The names of the values.
-    pub(super) values: &'a [String],
+    values: &'a [String],
+    texts: FxHashMap<&'a Class, String>,
 }
 
-impl Writer<'_> {
+impl<'a> Writer<'a> {
+    pub(super) fn new(
+        machine: &'a mut dyn Machine,
+        rules: &'a Rules,
+        values: &'a [String],
+    ) -> Self {
+        Self { machine, rules, values, texts: FxHashMap::default() }
+    }
+
+    fn text(&mut self, class: &'a Class) -> String {
+        let Places { below, has_c, above } = class.places;
+        let describe = || {
+            let ballots = ballot_names(below.into(), has_c, above.into());
+            self.machine.describe(class.pattern, &ballots, &class.names)
+        };
+        self.texts.entry(class).or_insert_with(describe).clone()
+    }
+
     /// Returns the text of a message, as a certificate has it.
-    pub(super) fn message(&mut self, pattern: Pattern) -> String {
-        let (count, _) = self.rules.message(pattern);
-        self.machine.describe(pattern, &BALLOT_NAMES[..usize::from(count)])
+    pub(super) fn message(&mut self, message: MessageId) -> String {
+        self.text(&self.rules.messages[message])
+    }
+
+    /// Returns the form of the messages with a pattern, as a certificate has it.
+    pub(super) fn form(&mut self, pattern: Pattern) -> String {
+        let class = self.rules.messages.iter().find(|class| class.pattern == pattern);
+        let Class { places, names, .. } = class.expect("the pattern is that of a message");
+        let ballots = &FORM_NAMES[..places.count().into()];
+        self.machine.describe(pattern, ballots, &vec![false; names.len()])
+    }
+
+    fn form_of(&mut self, message: MessageId) -> String {
+        self.form(self.rules.messages[message].pattern)
     }
 
     /// Returns the name and the text of each variable that does not have its initial content.
-    pub(super) fn contents(&mut self, id: StateId, names: &[&str]) -> BTreeMap<String, String> {
-        let state = &self.rules.states[id];
+    pub(super) fn contents(&mut self, id: StateId) -> BTreeMap<String, String> {
+        let rules = self.rules;
+        let state = &rules.states[id];
         let mut texts = BTreeMap::new();
-        for (&variable, content) in self.rules.parts[state.part].iter().zip(&state.contents) {
-            let declared = &self.rules.variables[variable];
-            if content.pattern != declared.initial {
-                let ranks = (0..names.len()).filter(|rank| content.ballots.0 >> rank & 1 == 1);
-                let own = Vec::from_iter(ranks.map(|rank| names[rank]));
-                texts.insert(declared.name.clone(), self.machine.describe(content.pattern, &own));
+        for (&variable, &content) in rules.parts[state.part].iter().zip(&state.contents) {
+            let (declared, class) = (&rules.variables[variable], &rules.contents[content].class);
+            if class.pattern != declared.initial {
+                texts.insert(declared.name.clone(), self.text(class));
             }
         }
         texts
     }
 
     /// Returns a state in one line, without its timers.
-    fn state(&mut self, id: StateId, names: &[&str]) -> String {
+    fn state(&mut self, id: StateId) -> String {
         let mut texts = Vec::new();
-        for (name, text) in self.contents(id, names) {
+        for (name, text) in self.contents(id) {
             let declared = self.rules.variables.iter().find(|variable| variable.name == name);
-            if declared.is_some_and(|it| it.kind == VariableKind::Timer) || text.is_empty() {
+            if declared.is_some_and(|known| known.kind == VariableKind::Timer) || text.is_empty() {
                 continue;
             }
 
@@ -86,15 +101,21 @@ impl Writer<'_> {
         self.values.get(usize::from(index)).cloned().unwrap_or_else(|| index.to_string())
     }
 
-    fn signal(&mut self, (signal, position): LocatedSignal) -> String {
-        match signal {
-            Signal::Message(pattern) => {
-                let (count, _) = self.rules.message(pattern);
-                self.machine.describe(pattern, &names_around_c(count, position))
-            }
-            Signal::Vote(value) => {
-                format!("vote {}: {}", names_around_c(1, position)[0], self.value(value))
-            }
+    /// Returns a threshold with which some step compares its voters, and that has a property.
+    fn used_threshold(&self, has_property: impl Fn(ThresholdId) -> bool) -> Option<ThresholdId> {
+        let is_used = |id: &ThresholdId| self.rules.rules.iter().any(|rule| rule.tests(*id));
+        (0..self.rules.thresholds.len()).filter(is_used).find(|id| has_property(*id))
+    }
+
+    /// Returns the end of a clause about a conflict after a quorum.
+    fn intersection(&self, threshold: ThresholdId, facts: &Facts) -> String {
+        let thresholds = &self.rules.thresholds;
+        match self.used_threshold(|id| !facts.intersect(threshold, id)) {
+            Some(id) => format!(
+                "and quorums of {} and of {} processes need not share one",
+                thresholds[threshold], thresholds[id]
+            ),
+            None => "although all quorums intersect".into(),
         }
     }
 
@@ -104,56 +125,53 @@ impl Writer<'_> {
         match *alarm {
             Alarm::Fails(ref text) => format!("a handler may fail: {text}"),
             Alarm::DecidesWithoutQuorum => "a process may decide before any set of voters for a \
-                ballot has reached a threshold; the proof needs ballots from ballot_above"
+                ballot has reached a threshold; the proof needs ballots from ballot_above or epoch_above"
                 .into(),
-            Alarm::MixedQuorum(pattern) => format!(
+            Alarm::MixedQuorum(message) => format!(
                 "the voters that `{}` makes a quorum may have been counted in another ballot or \
                  phase; use an empty set for each ballot and phase",
-                self.message(pattern)
+                self.form_of(message)
             ),
-            Alarm::TwoValues(threshold, [one, other]) => {
-                let (one, other) = (self.value(one), self.value(other));
-                let used = |id: &usize| self.rules.all().any(|rule| rule.tests(*id));
-                let mut disjoint = (0..thresholds.len()).filter(used);
-                match disjoint.find(|id| !facts.intersect(threshold, *id)) {
-                    Some(id) => format!(
-                        "both {one} and {other} may be chosen, and quorums of {} and of {} \
-                         processes need not share one",
-                        thresholds[threshold], thresholds[id]
-                    ),
-                    None => format!(
-                        "both {one} and {other} may be chosen, although all quorums intersect"
-                    ),
-                }
+            Alarm::TwoValues(threshold, [first, second]) => format!(
+                "both {} and {} may be chosen, {}",
+                self.value(first),
+                self.value(second),
+                self.intersection(threshold, facts)
+            ),
+            Alarm::LeadsWithoutTerm => "a process may lead before it has a term; let it get one \
+                from epoch_above first"
+                .into(),
+            Alarm::TwoLeaders(Some(threshold)) => {
+                format!("two processes may lead in one term, {}", self.intersection(threshold, facts))
             }
+            Alarm::TwoLeaders(None) => "a process may lead without having counted a quorum".into(),
             Alarm::NotProposed(value) => {
                 format!("{} may be decided although nobody has proposed it", self.value(value))
             }
-            Alarm::DrawsOnMessage(pattern) => format!(
+            Alarm::HasRoles => "this proof has no termination for a class with roles".into(),
+            Alarm::DrawsOnMessage(message) => format!(
                 "a process draws a ballot on `{}`, so it may interrupt the turn of another; draw \
                  ballots only on timers and inputs",
-                self.message(pattern)
+                self.form_of(message)
             ),
-            Alarm::EndlessMessages(pattern) => {
-                format!("`{}` may cause messages without end", self.message(pattern))
+            Alarm::EndlessMessages(message) => {
+                format!("`{}` may cause messages without end", self.form_of(message))
             }
             Alarm::RepeatsBallot(state) => format!(
                 "a process with `{}` may draw a ballot that is not above its earlier ones",
-                self.state(state, &BALLOT_NAMES)
+                self.state(state)
             ),
             Alarm::HasNoTimer(state) => format!(
                 "a process with `{}` may have an input, no decision and no timer",
-                self.state(state, &BALLOT_NAMES)
+                self.state(state)
             ),
             Alarm::BallotFails(state) => {
                 let mut text = format!(
                     "an undisturbed ballot may end without a decision, and leave its proposer with \
                      `{}`",
-                    self.state(state, &BALLOT_NAMES)
+                    self.state(state)
                 );
-                let used = |id: &usize| self.rules.all().any(|rule| rule.tests(*id));
-                if let Some(id) =
-                    (0..thresholds.len()).filter(used).find(|id| !facts.is_available(*id))
+                if let Some(id) = self.used_threshold(|id| !facts.is_available(id))
                 {
                     text += &format!("; n - f processes may be fewer than {}", thresholds[id]);
                 }
@@ -161,30 +179,51 @@ impl Writer<'_> {
             }
             Alarm::NeverTries(state) => format!(
                 "the timers of a process with `{}` may fire for ever without a new ballot",
-                self.state(state, &BALLOT_NAMES)
+                self.state(state)
             ),
         }
     }
 
     /// Returns the invariant that the world of a case is, in a few sentences.
     pub(super) fn invariant(&mut self, case: &Case, world: &World) -> Vec<String> {
-        let threshold = &self.rules.thresholds[case.threshold];
-        let is_sent = |signal: &&LocatedSignal| world.signals.contains_key(&(**signal, true));
-        let sent = case.evidence.iter().filter(is_sent);
-        let evidence = list(&sent.map(|signal| self.signal(*signal)).collect());
+        let rules = self.rules;
+        let quorum = &case.quorums[0];
+        let is_sent_by_marked = |message: MessageId| {
+            world.senders[message].iter().any(|kinds| kinds.iter().any(|kind| kind.is_in(0)))
+        };
+
+        let mut deeds = String::new();
+        if let Some(Deeds::Membership { deliveries, own_counts }) =
+            quorum.duty.as_ref().map(|duty| &duty.deeds)
+        {
+            let sent = deliveries.iter().filter(|(message, _)| is_sent_by_marked(*message));
+            let sent = list(&sent.map(|(message, _)| self.message(*message)).collect());
+            let or_own = if own_counts.is_empty() { "" } else { ", or have counted themselves" };
+            deeds = format!(" Say that they have sent {sent}{or_own}; the other cases are alike.");
+        }
         let mut sentences = vec![format!(
-            "Before any decision, a process counts a quorum of {threshold} in some ballot. Let c \
-             be the lowest such ballot, and mark the members of that quorum. Say that they have \
-             sent {evidence}; the other cases are alike. Ballots are named in their order: a < b < \
-             c < d < e."
+            "Before any decision, a process counts a quorum of {} in some ballot. Let c be the \
+             lowest such ballot, and mark the members of that quorum.{deeds} Below, a and b are any \
+             ballots below c, and d and e any above it.",
+            rules.thresholds[quorum.threshold]
         )];
+        if let Some(election) = case.quorums.get(1) {
+            sentences.push(format!(
+                "Also mark the quorum of {} that the sender of their request has counted before. \
+                 No other process can count such a quorum in c.",
+                rules.thresholds[election.threshold]
+            ));
+        }
 
         let mut of_marked = BTreeSet::new();
         for node in &world.nodes.all {
-            let (id, position) = node.state;
-            let state = &self.rules.states[id];
-            if node.is_done[0] && state.is_up {
-                of_marked.insert(self.state(id, &names_around_c(state.ballot_count, position)));
+            let state = &rules.states[node.state];
+            let has_duty = quorum.duty.as_ref().is_some_and(|duty| duty.part == state.part);
+            if has_duty && node.kind.is_in(0) && !node.owes.is_in(0) && state.flags.is_up {
+                of_marked.insert(self.state(node.state));
+            }
+            if of_marked.len() > LISTED_MAX {
+                break;
             }
         }
         if !of_marked.is_empty() && of_marked.len() <= LISTED_MAX {
@@ -193,17 +232,18 @@ impl Writer<'_> {
 
         // What only unmarked processes can send is what the marks rule out.
         let mut of_unmarked = BTreeSet::new();
-        for (&(located, _), &order) in &world.signals {
-            let is_later = order == Ordering::Greater && matches!(located.0, Signal::Message(_));
-            if is_later && !world.signals.contains_key(&(located, true)) {
-                of_unmarked.insert(self.signal(located));
+        for (message, class) in rules.messages.iter().enumerate() {
+            let is_sent = world.senders[message].iter().any(|kinds| kinds.iter().next().is_some());
+            if class.places.highest().is_gt() && is_sent && !is_sent_by_marked(message) {
+                of_unmarked.insert(self.message(message));
             }
         }
         if !of_unmarked.is_empty() {
             sentences.push(format!("So no marked process sends {}.", list(&of_unmarked)));
         }
 
-        let decided = world.decisions.first().map(|value| self.value(*value)).unwrap_or_default();
+        let decided = world.decisions(rules).first().map(|value| self.value(*value));
+        let decided = decided.unwrap_or_default();
         sentences.push(format!(
             "Each quorum that a later ballot needs has a marked member, because the two thresholds \
              add up to more than n. So only {decided} is decided."

@@ -2,410 +2,505 @@
 //! process of that run can be and send, however many processes there are.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, VecDeque};
 
-use quorate_threshold::voting::machine::{Pattern, VariableKind};
-use rustc_hash::{FxHashMap, FxHashSet};
+use quorate_threshold::voting::machine::{Audience, Party};
+use rustc_hash::FxHashMap;
 
+use super::Few;
 use super::arithmetic::Facts;
+use super::duties::Duty;
 use super::effort::{Effort, Result};
 use super::rules::{
-    Counting, Numbered, Ranks, Rule, Rules, Signal, StateId, Stimulus, ThresholdId,
+    ContentId, Counting, Edge, Ending, Entries, MessageId, Numbered, Rule, RuleId, Rules, StateId,
+    ThresholdId,
 };
 
-/// A signal, with the position of c among its ballots.
-pub(super) type LocatedSignal = (Signal, u8);
+/// The most marked quorums of a case.
+const QUORUMS_MAX: usize = 2;
 
-/// A state, with the position of c among its ballots.
-pub(super) type LocatedState = (StateId, u8);
-
-/// A message and a threshold. A rule that handles the one and finds the other reached is decisive.
-pub(super) type Decisive = (Pattern, ThresholdId);
-
-/// What distinguishes processes.
+/// What distinguishes processes. Bit 0 is set for the owner, and bit j + 1 for a member of the j-th
+/// marked quorum.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) struct Kind {
-    /// Whether the process can draw c.
-    pub(super) is_owner: bool,
-    pub(super) is_marked: bool,
+pub(super) struct Kind(u8);
+
+impl Kind {
+    pub(super) fn is_owner(self) -> bool {
+        self.0 & 1 == 1
+    }
+
+    pub(super) fn is_in(self, quorum: usize) -> bool {
+        self.0 >> (quorum + 1) & 1 == 1
+    }
 }
 
-/// Some signals, of which certain processes send one at some time in the run.
-#[derive(Clone, Debug)]
-pub(super) struct Duty {
-    pub(super) signals: Vec<LocatedSignal>,
-    /// The part that has all steps which send one.
-    pub(super) part: usize,
-    /// The states from which one can still be sent, each with whether it is one of the owner.
-    pub(super) possible_from: FxHashSet<(bool, LocatedState)>,
+/// Some kinds. Bit k stands for `Kind(k)`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(super) struct Kinds(u8);
+
+impl Kinds {
+    const OWNERS: Self = Self(0b1010_1010);
+
+    /// Returns those that are owners, or those that are not.
+    fn owning(self, is_owner: bool) -> Self {
+        Self(self.0 & if is_owner { Self::OWNERS.0 } else { !Self::OWNERS.0 })
+    }
+
+    pub(super) fn iter(self) -> impl Iterator<Item = Kind> {
+        (0..u8::BITS as u8).filter(move |kind| self.0 >> kind & 1 == 1).map(Kind)
+    }
 }
 
-/// What is assumed of the first quorum.
+/// A set of at least so many processes, each of which has a duty.
 #[derive(Clone, Debug)]
-pub(super) struct Case {
-    /// Each marked process sends one of these.
-    pub(super) evidence: Vec<LocatedSignal>,
-    /// The number of marked processes is at least this.
+pub(super) struct Quorum {
     pub(super) threshold: ThresholdId,
-    pub(super) duty_of_marked: Option<Duty>,
+    pub(super) duty: Option<Duty>,
+}
+
+/// What is assumed of the marked step.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Case {
+    pub(super) quorums: Vec<Quorum>,
     pub(super) duty_of_owner: Option<Duty>,
 }
 
-/// The runs that a world stands for.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Runs<'a> {
-    /// The runs without a decisive step. There is no ballot c.
-    Undecisive,
-    /// The runs in which no process gets this input. There is no ballot c.
-    WithoutInput(u8),
-    /// All runs, with any ballot as c.
-    Open,
-    /// The runs of a case, which have no decisive step below c.
-    Of(&'a Case, &'a Facts),
+/// Who can draw c.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Drawer {
+    /// All ballots are below c, and no process of the run is the owner.
+    Nobody,
+    Owner,
+    Anybody,
 }
 
-/// What a world records of the members of a set of voters.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Members {
-    Nobody,
-    /// In the open world: each was counted for evidence, which is a message of a decisive rule
-    /// whose highest ballot is c.
-    WithEvidence,
-    /// In the world of a case: one of them is marked.
-    SomeMarked,
-    /// There are members, and neither of the above is true.
-    Others,
+/// The runs that a world stands for.
+#[derive(Clone, Copy)]
+pub(super) struct Runs<'a> {
+    pub(super) drawer: Drawer,
+    /// Returns true for a rule that those runs do not have, given whether the owner follows it.
+    pub(super) lack: &'a dyn Fn(&Rule, bool) -> bool,
 }
+
+/// The entries that the members of a set may have: first those of any member, and then those of a
+/// member of each marked quorum.
+type Members = [Entries; QUORUMS_MAX + 1];
 
 /// A part of some process.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Node {
     pub(super) kind: Kind,
-    pub(super) state: LocatedState,
-    /// Whether the duty of a marked process is done, and whether that of the owner is.
-    pub(super) is_done: [bool; 2],
-    members: Vec<Members>,
+    pub(super) state: StateId,
+    /// The duties that this part has not yet done, with the bits of [`Kind`].
+    pub(super) owes: Kind,
 }
 
-/// What a rule needs beside its source.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Premise {
-    /// The signal has been sent, by a marked process or by another.
-    Sent(LocatedSignal, bool),
-    /// In a process of this kind, the variable has this content, with this position of c.
-    Holds(Kind, usize, Pattern, u8),
+/// A step of some process, without regard to the quorums that it belongs to.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub(super) struct Step {
+    pub(super) is_owner: bool,
+    pub(super) source: StateId,
+    pub(super) rule: RuleId,
+    pub(super) target: StateId,
+    /// Whether the sender of its message is the owner. It is false if there is no message.
+    pub(super) is_sender_owner: bool,
 }
 
-/// A rule that is applied to a node.
-#[derive(Clone, Copy)]
-struct Instance<'a> {
-    node: usize,
-    rule: &'a Rule,
-    position: u8,
-    is_sender_marked: bool,
-}
-
-/// The steps that send one signal.
-#[derive(Clone, Default, Debug)]
-pub(super) struct Origins {
-    /// The states that have such a step, each with whether it is one of the owner.
-    pub(super) states: FxHashSet<(bool, LocatedState)>,
-    /// The messages that those steps handle. `None` stands for any other stimulus.
-    pub(super) causes: BTreeSet<Option<LocatedSignal>>,
+impl Step {
+    /// Returns each message that the step sends, with whether the owner or another process gets it.
+    pub(super) fn deliveries(self, rule: &Rule) -> impl Iterator<Item = (MessageId, bool)> {
+        let reaches = move |audience, is_owner: bool| match audience {
+            Audience::Sender => is_owner == self.is_sender_owner,
+            Audience::Itself => is_owner == self.is_owner,
+            Audience::Others => !(is_owner && self.is_owner),
+            Audience::All => true,
+            Audience::Owner => is_owner,
+            Audience::NotOwner => !is_owner,
+        };
+        rule.sends.iter().flat_map(move |&(audience, message)| {
+            let receivers = [false, true].into_iter().filter(move |to| reaches(audience, *to));
+            receivers.map(move |is_owner| (message, is_owner))
+        })
+    }
 }
 
 #[derive(Default, Debug)]
 pub(super) struct World {
     pub(super) nodes: Numbered<Node>,
-    /// Each signal, with whether its sender is marked, and with how its highest ballot compares to
-    /// c.
-    pub(super) signals: BTreeMap<(LocatedSignal, bool), Ordering>,
-    pub(super) decisions: BTreeSet<u8>,
-    pub(super) failure: Option<String>,
-
-    /// This field and the next two are filled only in the open world.
-    pub(super) origins: BTreeMap<LocatedSignal, Origins>,
-    /// The sources of the steps into each state, of the owner or of another process.
-    pub(super) predecessors: FxHashMap<(bool, LocatedState), FxHashSet<LocatedState>>,
-    /// For each decisive step in ballot c, its threshold. If some of its voters have no evidence,
-    /// the entry is the pattern of its message.
-    pub(super) quorums: BTreeSet<std::result::Result<ThresholdId, Pattern>>,
+    /// For each message, the kinds that send it to another process, and those that send it to the
+    /// owner.
+    pub(super) senders: Vec<[Kinds; 2]>,
+    /// The rules that some process follows, each with whether that is the owner.
+    pub(super) followed: BTreeSet<(RuleId, bool)>,
+    /// All steps that do something. Only the open world has them.
+    pub(super) steps: Vec<Step>,
 }
 
-/// Returns true if a rule is decisive.
-pub(super) fn is_decisive(rule: &Rule, decisive: &[Decisive]) -> bool {
-    let Some(pattern) = rule.message() else { return false };
-    rule.counting.iter().any(|counting| match *counting {
-        Counting::Tests(_, threshold, true) => decisive.contains(&(pattern, threshold)),
-        _ => false,
-    })
+impl World {
+    /// Returns the rules that some process follows.
+    pub(super) fn rules<'r>(&self, rules: &'r Rules) -> impl Iterator<Item = &'r Rule> {
+        self.followed.iter().map(|(rule, _)| &rules.rules[*rule])
+    }
+
+    pub(super) fn decisions(&self, rules: &Rules) -> BTreeSet<u8> {
+        self.rules(rules).flat_map(|rule| &rule.decisions).copied().collect()
+    }
+
+    /// Returns the text of some handler's failure.
+    pub(super) fn failure(&self, rules: &Rules) -> Option<String> {
+        self.rules(rules).find_map(|rule| match &rule.ending {
+            Ending::Failure(text) => Some(text.clone()),
+            _ => None,
+        })
+    }
 }
 
 /// The rules, prepared for many closures.
 pub(super) struct Worlds<'a> {
     pub(super) rules: &'a Rules,
-    effort: &'a Effort<'a>,
-    /// The rules of each state that are not void.
-    effective: Vec<Vec<&'a Rule>>,
+    pub(super) facts: &'a Facts,
+    pub(super) effort: &'a Effort<'a>,
+    /// The edges of each state that do more than drop their stimulus.
+    effective: Vec<Vec<Edge>>,
     /// For each variable, whether a step of another part reads it.
     is_shared: Vec<bool>,
 }
 
 impl<'a> Worlds<'a> {
-    pub(super) fn new(rules: &'a Rules, effort: &'a Effort<'a>) -> Self {
-        let mut effective = vec![Vec::new(); rules.states.len()];
+    pub(super) fn new(rules: &'a Rules, facts: &'a Facts, effort: &'a Effort<'a>) -> Self {
         let mut is_shared = vec![false; rules.variables.len()];
-        for rule in rules.all().filter(|rule| !rule.is_void()) {
-            effective[rule.source].push(rule);
-            for (variable, ..) in &rule.foreign {
-                is_shared[*variable] = true;
-            }
+        for (variable, _) in rules.rules.iter().flat_map(|rule| &rule.foreign) {
+            is_shared[*variable] = true;
         }
-        Self { rules, effort, effective, is_shared }
+
+        let mut effective = Vec::new();
+        for (state, edges) in rules.edges.iter().enumerate() {
+            let is_void = |edge: &&Edge| edge.target == state && rules.rules[edge.rule].is_silent();
+            effective.push(edges.iter().filter(|edge| !is_void(edge)).copied().collect());
+        }
+        Self { rules, facts, effort, effective, is_shared }
     }
 
-    /// Returns the world of some runs.
-    pub(super) fn of(&self, runs: Runs<'_>, decisive: &[Decisive]) -> Result<World> {
-        let mut closure = Closure {
-            worlds: self,
-            runs,
-            decisive,
-            world: World::default(),
-            premises: FxHashSet::default(),
-            blocked: FxHashMap::default(),
-            ready: Vec::new(),
+    /// Returns the world of some runs, without a marked quorum.
+    pub(super) fn of(&self, runs: Runs<'_>) -> Result<World> {
+        self.of_case(runs, &Case::default())
+    }
+
+    /// Does the same, and also lists the steps.
+    pub(super) fn open(&self, runs: Runs<'_>) -> Result<World> {
+        let case = Case::default();
+        let mut closure = Closure::new(self, runs, &case);
+        closure.saturate()?;
+
+        // Nothing grows any more, so one more visit of each node takes each step once.
+        closure.lists_steps = true;
+        for node in 0..closure.world.nodes.len() {
+            closure.visit(node, 0)?;
+        }
+        Ok(closure.into_world())
+    }
+
+    /// Returns the world of those of some runs of which a case is true.
+    pub(super) fn of_case(&self, runs: Runs<'_>, case: &Case) -> Result<World> {
+        let mut closure = Closure::new(self, runs, case);
+        closure.saturate()?;
+        Ok(closure.into_world())
+    }
+}
+
+/// A world that is being computed. Each growth has a *time*, so that a node is visited again only
+/// for what is new to it.
+struct Closure<'w> {
+    worlds: &'w Worlds<'w>,
+    drawer: Drawer,
+    case: &'w Case,
+    /// The duty that each bit of a [`Kind`] stands for.
+    duties: Vec<Option<&'w Duty>>,
+    /// For each rule, whether another process and the owner may follow it, and whether they do.
+    is_allowed: Vec<[bool; 2]>,
+    is_followed: Vec<[bool; 2]>,
+    lists_steps: bool,
+
+    world: World,
+    /// For each node, the members of each of its sets of voters.
+    members: Vec<Vec<Members>>,
+    /// The contents that other parts can read in each kind of process.
+    offers: FxHashMap<(Kind, usize, ContentId), u64>,
+
+    now: u64,
+    /// The time at which each message has last got a sender, for another process and for the owner.
+    sent_at: Vec<[u64; 2]>,
+    /// The time of each node's last visit, or 0 if it is new or its members have grown since.
+    visited_at: Vec<u64>,
+    /// The nodes whose time is 0.
+    changed: VecDeque<usize>,
+}
+
+impl<'w> Closure<'w> {
+    fn new(worlds: &'w Worlds<'w>, runs: Runs<'w>, case: &'w Case) -> Self {
+        assert!(case.quorums.len() <= QUORUMS_MAX);
+        let rules = worlds.rules;
+        let allows = |rule: &Rule, is_owner: bool| {
+            let may_draw = match (runs.drawer, rule.drawn) {
+                (Drawer::Nobody, Some(drawn)) => drawn.is_lt(),
+                (Drawer::Owner, Some(Ordering::Equal)) => is_owner,
+                _ => true,
+            };
+            may_draw && rule.is_owner != Some(!is_owner) && !(runs.lack)(rule, is_owner)
         };
 
-        let both = [false, true];
-        let owners = if closure.has_c() { &both[..] } else { &both[..1] };
-        for &is_owner in owners {
-            for &is_marked in closure.marks() {
-                for part in 0..self.rules.parts.len() {
-                    let kind = Kind { is_owner, is_marked };
-                    let (state, is_done) = ((part, 0), [false; 2]);
-                    let blank = Node { kind, state, is_done, members: Vec::new() };
-                    if closure.can_do_duties(&blank) {
-                        closure.world.nodes.number(blank);
-                    }
-                }
+        let of_quorums = case.quorums.iter().map(|quorum| quorum.duty.as_ref());
+        Self {
+            worlds,
+            drawer: runs.drawer,
+            case,
+            duties: [case.duty_of_owner.as_ref()].into_iter().chain(of_quorums).collect(),
+            is_allowed: rules
+                .rules
+                .iter()
+                .map(|rule| [false, true].map(|who| allows(rule, who)))
+                .collect(),
+            is_followed: vec![[false; 2]; rules.rules.len()],
+            lists_steps: false,
+            world: World {
+                senders: vec![Default::default(); rules.messages.len()],
+                ..World::default()
+            },
+            members: Vec::new(),
+            offers: FxHashMap::default(),
+            now: 1,
+            sent_at: vec![[0; 2]; rules.messages.len()],
+            visited_at: Vec::new(),
+            changed: VecDeque::new(),
+        }
+    }
+
+    fn into_world(mut self) -> World {
+        for (rule, by) in self.is_followed.iter().enumerate() {
+            let followers = [false, true].into_iter().filter(|is_owner| by[usize::from(*is_owner)]);
+            self.world.followed.extend(followers.map(|is_owner| (rule, is_owner)));
+        }
+        self.world
+    }
+
+    fn saturate(&mut self) -> Result<()> {
+        for kind in (0..1 << self.duties.len()).map(Kind) {
+            let firsts = Vec::from_iter(
+                (0..self.worlds.rules.parts.len()).map(|part| self.first(kind, part)),
+            );
+
+            // The run has no process of a kind that could never do its duties.
+            let is_absent = kind.is_owner() && self.drawer == Drawer::Nobody;
+            if !is_absent && firsts.iter().all(|first| self.can_do_duties(*first)) {
+                firsts.into_iter().for_each(|first| self.reach(first, &[]));
             }
         }
 
-        let mut expanded = 0;
         loop {
-            if let Some(instance) = closure.ready.pop() {
-                self.effort.spend(1)?;
-                closure.attempt(instance);
-            } else if expanded < closure.world.nodes.len() {
-                closure.expand(expanded);
-                expanded += 1;
-            } else {
-                return Ok(closure.world);
+            while let Some(node) = self.changed.pop_front() {
+                self.visit(node, 0)?;
             }
-        }
-    }
-}
 
-/// A world that is being computed.
-struct Closure<'a, 'w> {
-    worlds: &'w Worlds<'a>,
-    runs: Runs<'w>,
-    decisive: &'w [Decisive],
-    world: World,
-    premises: FxHashSet<Premise>,
-    /// The instances that lack a premise.
-    blocked: FxHashMap<Premise, Vec<Instance<'a>>>,
-    ready: Vec<Instance<'a>>,
-}
-
-impl<'a, 'w> Closure<'a, 'w> {
-    fn has_c(&self) -> bool {
-        matches!(self.runs, Runs::Open | Runs::Of(..))
-    }
-
-    /// Returns whether processes can be unmarked, and marked.
-    fn marks(&self) -> &'static [bool] {
-        if matches!(self.runs, Runs::Of(..)) { &[false, true] } else { &[false] }
-    }
-
-    /// Returns those duties of a kind of process that one of its parts records.
-    fn duties(&self, kind: Kind, state: StateId) -> [Option<&'w Duty>; 2] {
-        let Runs::Of(case, _) = self.runs else { return [None, None] };
-        let part = self.worlds.rules.states[state].part;
-        [
-            case.duty_of_marked.as_ref().filter(|duty| kind.is_marked && duty.part == part),
-            case.duty_of_owner.as_ref().filter(|duty| kind.is_owner && duty.part == part),
-        ]
-    }
-
-    fn can_do_duties(&self, node: &Node) -> bool {
-        let duties = self.duties(node.kind, node.state.0);
-        duties.iter().zip(node.is_done).all(|(duty, is_done)| {
-            is_done
-                || duty
-                    .is_none_or(|it| it.possible_from.contains(&(node.kind.is_owner, node.state)))
-        })
-    }
-
-    fn establish(&mut self, premise: Premise) {
-        if self.premises.insert(premise) {
-            self.ready.extend(self.blocked.remove(&premise).unwrap_or_default());
-        }
-    }
-
-    /// Lets other parts read the variables of a new node, and tries all of its rules.
-    fn expand(&mut self, index: usize) {
-        let Worlds { rules, effective, is_shared, .. } = self.worlds;
-        let Node { kind, state: (id, own_position), .. } = self.world.nodes[index];
-
-        let state = &rules.states[id];
-        for (&variable, content) in rules.parts[state.part].iter().zip(&state.contents) {
-            let is_durable = rules.variables[variable].kind == VariableKind::Durable;
-            if is_shared[variable] && (state.is_up || is_durable) {
-                let position = content.ballots.position(own_position);
-                self.establish(Premise::Holds(kind, variable, content.pattern, position));
-            }
-        }
-
-        for &rule in &effective[id] {
-            // Without a ballot c, each position is 0.
-            let positions = if self.has_c() { rule.positions() } else { 0..=0 };
-            for position in positions {
-                let fits = rule.of_source.position(position) == own_position;
-                if !fits || !self.allows(rule, position, kind) {
-                    continue;
-                }
-
-                let marks = if rule.message().is_some() { self.marks() } else { &[false] };
-                for &is_sender_marked in marks {
-                    self.ready.push(Instance { node: index, rule, position, is_sender_marked });
+            // A sweep in which nothing grows has seen the whole world.
+            let before = self.now;
+            for node in 0..self.world.nodes.len() {
+                let since = self.visited_at[node];
+                if 0 < since && since < self.now {
+                    self.visit(node, since)?;
                 }
             }
-        }
-    }
-
-    /// Returns false if the runs have no such step, whatever the sets of voters are.
-    fn allows(&self, rule: &Rule, position: u8, kind: Kind) -> bool {
-        if rule.drawn.has_c(position) && !kind.is_owner {
-            return false;
-        }
-        match self.runs {
-            Runs::Undecisive => !is_decisive(rule, self.decisive),
-            Runs::WithoutInput(value) => rule.stimulus != Stimulus::Input(value),
-            Runs::Open => true,
-            Runs::Of(..) => {
-                rule.of_message.compare_highest(position).is_ge()
-                    || !is_decisive(rule, self.decisive)
+            if self.now == before && self.changed.is_empty() {
+                return Ok(());
             }
         }
     }
 
-    /// Takes the step of an instance, or else lets it wait for a premise.
-    fn attempt(&mut self, instance: Instance<'a>) {
-        let Instance { node, rule, position, is_sender_marked } = instance;
-        let kind = self.world.nodes[node].kind;
+    /// Returns a part before the first boot.
+    fn first(&self, kind: Kind, part: usize) -> Node {
+        let mut owes = 0;
+        for (bit, duty) in self.duties.iter().enumerate() {
+            if duty.is_some_and(|duty| duty.part == part) {
+                owes |= kind.0 & 1 << bit;
+            }
+        }
+        Node { kind, state: part, owes: Kind(owes) }
+    }
 
-        let received =
-            rule.message().map(|it| (Signal::Message(it), rule.of_message.position(position)));
-        let sent = received.map(|message| Premise::Sent(message, is_sender_marked));
-        let read = rule.foreign.iter().map(|&(variable, pattern, ranks)| {
-            Premise::Holds(kind, variable, pattern, ranks.position(position))
-        });
-        if let Some(missing) = sent.into_iter().chain(read).find(|it| !self.premises.contains(it)) {
-            self.blocked.entry(missing).or_default().push(instance);
+    /// Returns each duty that a node owes, with its bit.
+    fn owed(&self, node: Node) -> impl Iterator<Item = (u8, &'w Duty)> {
+        let with_bits = self.duties.iter().zip(0..).map(|(duty, bit)| (1 << bit, *duty));
+        with_bits
+            .filter_map(move |(bit, duty)| Some((bit, duty.filter(|_| node.owes.0 & bit != 0)?)))
+    }
+
+    fn can_do_duties(&self, node: Node) -> bool {
+        self.owed(node).all(|(_, duty)| duty.is_possible(node.kind.is_owner(), node.state))
+    }
+
+    /// Adds a node, or else adds to the members of its sets of voters.
+    fn reach(&mut self, node: Node, members: &[Members]) {
+        let index = self.world.nodes.number(node);
+        if index < self.members.len() {
+            let mut has_grown = false;
+            let known = self.members[index].iter_mut().flatten();
+            for (known, more) in known.zip(members.iter().flatten()) {
+                has_grown |= more & !*known != 0;
+                *known |= more;
+            }
+            if has_grown && self.visited_at[index] != 0 {
+                self.visited_at[index] = 0;
+                self.changed.push_back(index);
+            }
             return;
         }
 
-        let Some(registers) = self.count(instance) else { return };
-        if let Some(failure) = &rule.failure {
-            self.world.failure.get_or_insert_with(|| failure.clone());
+        self.members.push(members.to_vec());
+        self.visited_at.push(0);
+        self.changed.push_back(index);
+
+        let Worlds { rules, is_shared, .. } = self.worlds;
+        let state = &rules.states[node.state];
+        for (&variable, &content) in rules.parts[state.part].iter().zip(&state.contents) {
+            let exists = state.flags.is_up || rules.variables[variable].kind.survives_crash();
+            let offer = (node.kind, variable, content);
+            if is_shared[variable] && exists && !self.offers.contains_key(&offer) {
+                self.now += 1;
+                self.offers.insert(offer, self.now);
+            }
+        }
+    }
+
+    /// Takes the steps of a node that need something which has come after the time `since`.
+    fn visit(&mut self, index: usize, since: u64) -> Result<()> {
+        let worlds = self.worlds;
+        let node = self.world.nodes[index];
+        let who = usize::from(node.kind.is_owner());
+        self.visited_at[index] = self.now;
+
+        let edges = &worlds.effective[node.state];
+        let mut taken = 0;
+        'edges: for &edge in edges {
+            if !self.is_allowed[edge.rule][who] {
+                continue;
+            }
+
+            let rule = &worlds.rules.rules[edge.rule];
+            let (mut newest, senders) = match rule.message() {
+                Some(message) => (self.sent_at[message][who], self.world.senders[message][who]),
+                None => (1, Kinds(1)),
+            };
+            if senders == Kinds(0) {
+                continue;
+            }
+            for &(variable, content) in &rule.foreign {
+                let Some(time) = self.offers.get(&(node.kind, variable, content)) else {
+                    continue 'edges;
+                };
+                newest = newest.max(*time);
+            }
+            if newest <= since {
+                continue;
+            }
+
+            for is_sender_owner in [false, true] {
+                let senders = senders.owning(is_sender_owner);
+                if senders != Kinds(0) && rule.is_sender_owner != Some(!is_sender_owner) {
+                    let Edge { rule, target } = edge;
+                    let (is_owner, source) = (node.kind.is_owner(), node.state);
+                    self.take(
+                        index,
+                        Step { is_owner, source, rule, target, is_sender_owner },
+                        senders,
+                    );
+                    taken += 1;
+                }
+            }
+        }
+        worlds.effort.spend(1 + edges.len() as u64 / 128 + taken / 8)
+    }
+
+    /// Takes a step on a message from any of some kinds, unless the marks rule it out.
+    fn take(&mut self, index: usize, step: Step, senders: Kinds) {
+        let rule = &self.worlds.rules.rules[step.rule];
+        let node = self.world.nodes[index];
+        let Some(registers) = self.count(index, rule, senders) else { return };
+
+        let mut target = Node { state: step.target, ..node };
+        for (bit, duty) in self.owed(node) {
+            if duty.deeds.include(step, rule) {
+                target.owes.0 &= !bit;
+            }
+        }
+
+        // A process that fails has no duty any more, so the failure must count in any case.
+        let has_failed = matches!(rule.ending, Ending::Failure(_));
+        if !has_failed && !self.can_do_duties(target) {
+            return;
+        }
+        self.is_followed[step.rule][usize::from(step.is_owner)] = true;
+        if self.lists_steps {
+            self.world.steps.push(step);
+        }
+        if has_failed {
             return;
         }
 
-        let locate = |(signal, ranks): (Signal, Ranks)| (signal, ranks.position(position));
-        let Node { state: source, mut is_done, .. } = self.world.nodes[node];
-        for (duty, is_done) in self.duties(kind, rule.source).iter().zip(&mut is_done) {
-            *is_done |= duty
-                .is_some_and(|duty| rule.signals().any(|it| duty.signals.contains(&locate(it))));
-        }
-        let state = (rule.target, rule.of_target.position(position));
-        let members = rule.kept.iter().map(|register| registers[usize::from(*register)]).collect();
-        let target = Node { kind, state, is_done, members };
-        if !self.can_do_duties(&target) {
-            return;
-        }
-
-        self.world.nodes.number(target);
-        self.world.decisions.extend(&rule.decisions);
-        for (signal, ranks) in rule.signals() {
-            let located = locate((signal, ranks));
-            self.world.signals.insert((located, kind.is_marked), ranks.compare_highest(position));
-            self.establish(Premise::Sent(located, kind.is_marked));
-        }
-
-        if matches!(self.runs, Runs::Open) {
-            self.world.predecessors.entry((kind.is_owner, state)).or_default().insert(source);
-            for located in rule.signals().map(locate) {
-                let origins = self.world.origins.entry(located).or_default();
-                origins.states.insert((kind.is_owner, source));
-                origins.causes.insert(received);
+        let kept = Few::from_iter(rule.kept.iter().map(|kept| registers[usize::from(*kept)]));
+        self.reach(target, &kept);
+        for (message, is_for_owner) in step.deliveries(rule) {
+            let senders = &mut self.world.senders[message][usize::from(is_for_owner)];
+            if senders.0 >> node.kind.0 & 1 == 0 {
+                senders.0 |= 1 << node.kind.0;
+                self.now += 1;
+                self.sent_at[message][usize::from(is_for_owner)] = self.now;
             }
         }
     }
 
     /// Follows what a step does with voters. Returns the members of each register at its end, or
-    /// `None` if the marks rule the step out.
-    fn count(
-        &mut self,
-        Instance { node, rule, position, is_sender_marked }: Instance<'a>,
-    ) -> Option<Vec<Members>> {
-        let is_in_c = rule.of_message.compare_highest(position).is_eq();
-        let is_open = matches!(self.runs, Runs::Open);
-        let is_evidence =
-            is_open && is_in_c && self.decisive.iter().any(|it| Some(it.0) == rule.message());
-        let mut registers = self.world.nodes[node].members.clone();
-        let mut quorum = None;
+    /// `None` if the step needs a member or an entry that no set of its node has.
+    fn count(&self, index: usize, rule: &Rule, senders: Kinds) -> Option<Few<Members>> {
+        let Worlds { rules, facts, .. } = self.worlds;
+        let own_kind = Kinds(1 << self.world.nodes[index].kind.0);
+        let quorums = || self.case.quorums.iter().enumerate();
+        let met_by = |threshold| {
+            quorums().filter(move |(_, quorum)| facts.intersect(quorum.threshold, threshold))
+        };
 
+        let mut registers = Few::from_slice(&self.members[index]);
         for &counting in &rule.counting {
             match counting {
-                Counting::New => registers.push(Members::Nobody),
-                Counting::Finds(register, has_sender) => {
-                    let has_marked = registers[usize::from(register)] == Members::SomeMarked;
-                    if has_sender && is_sender_marked && !has_marked {
-                        return None;
-                    }
-                }
-                Counting::Adds(register) => {
+                Counting::New => registers.push([0; QUORUMS_MAX + 1]),
+                Counting::Forgotten => registers.push([Entries::MAX; QUORUMS_MAX + 1]),
+                Counting::Finds(..) | Counting::Tests(_, _, false) => {}
+                Counting::Adds(register, party, entry) => {
                     let members = &mut registers[usize::from(register)];
-                    if is_sender_marked || *members == Members::SomeMarked {
-                        *members = Members::SomeMarked;
-                    } else if is_evidence && *members != Members::Others {
-                        *members = Members::WithEvidence;
-                    } else {
-                        *members = Members::Others;
+                    let kinds = if party == Party::Itself { own_kind } else { senders };
+                    members[0] |= 1 << entry;
+                    for (quorum, _) in quorums() {
+                        if kinds.iter().any(|kind| kind.is_in(quorum)) {
+                            members[quorum + 1] |= 1 << entry;
+                        }
                     }
                 }
-                Counting::Tests(_, _, false) => {}
                 Counting::Tests(register, threshold, true) => {
-                    let members = registers[usize::from(register)];
-                    if let Runs::Of(case, facts) = self.runs
-                        && members != Members::SomeMarked
-                        && facts.intersect(case.threshold, threshold)
-                    {
+                    let members = &registers[usize::from(register)];
+                    if met_by(threshold).any(|(quorum, _)| members[quorum + 1] == 0) {
                         return None;
                     }
-
-                    if let (Members::WithEvidence, Some(pattern)) = (members, rule.message())
-                        && self.decisive.contains(&(pattern, threshold))
+                }
+                Counting::Selects(selection) => {
+                    let members = &registers[usize::from(selection.register)];
+                    let at_most = &rules.at_most[&(selection.family, selection.order)];
+                    let lower = at_most[usize::from(selection.entry)];
+                    let mut met = selection.reached.into_iter().flat_map(met_by);
+                    if members[0] >> selection.entry & 1 == 0
+                        || met.any(|(quorum, _)| members[quorum + 1] & lower == 0)
                     {
-                        quorum.get_or_insert(threshold);
+                        return None;
                     }
                 }
             }
-        }
-
-        if is_open && is_in_c && is_decisive(rule, self.decisive) {
-            self.world.quorums.insert(quorum.ok_or(rule.message()?));
         }
         Some(registers)
     }

@@ -103,7 +103,6 @@ fn certificates_are_verified() {
         ("solvable", "solvable"),
         ("all-sizes", "for all n > f"),
         ("ballots", "for all ballots"),
-        ("ballots-all-sizes", "for all n > 2f and all ballots"),
     ] {
         let output = run_args(&["prove", "verify", &stored(&format!("2bf086be/{name}.json"))]);
         assert_begins(&output, 0, "verified: ");
@@ -114,10 +113,11 @@ fn certificates_are_verified() {
 #[test]
 fn the_question_of_an_outdated_certificate_is_answered_anew() {
     for (name, claim) in [
-        ("ballots", "proved for all n > 2f and all ballots"),
-        ("all-sizes", "proved safe for all n > 2f"),
+        ("e10b095d/ballots", "proved for all n > 2f and all ballots"),
+        ("e10b095d/all-sizes", "proved safe for all n > 2f"),
+        ("2bf086be/ballots-all-sizes", "proved safe for all n > 2f and all ballots"),
     ] {
-        let output = run_args(&["prove", "verify", &stored(&format!("e10b095d/{name}.json"))]);
+        let output = run_args(&["prove", "verify", &stored(&format!("{name}.json"))]);
         assert_begins(&output, 0, claim);
         assert!(output.out.contains("answered anew"), "{output:#?}");
     }

@@ -193,8 +193,7 @@ impl<H: VotingHandlers> VotingContext<'_, H> {
         self.host.ballot_above(above)
     }
 
-    /// Returns an epoch that is larger than `above`. Other processes can get it too, so a proof for
-    /// all sizes refuses the step.
+    /// Returns an epoch that is larger than `above`. Other processes can get it too.
     pub fn epoch_above(&mut self, above: Epoch) -> Epoch {
         self.host.epoch_above(above)
     }

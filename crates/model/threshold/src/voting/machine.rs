@@ -4,8 +4,10 @@
 //! and is run again from its beginning with one more [`Answer`]. So it cannot depend on anything
 //! that the prover has not given it.
 //!
-//! Ballots are numbers from 1, of which only the order matters. A set of voters is known by the
-//! number of a *register*, which the prover chooses for the duration of one step.
+//! Ballots are numbers from 1, of which only the order matters. Of the name of a process it is
+//! known only whether it is that of the *owner*, a process that the prover has marked. A set of
+//! voters is known by the number of a *register*, which the prover chooses for the duration of one
+//! step. A dict by sender is such a set, in which each member has an *entry*.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -20,14 +22,47 @@ pub trait Machine {
     /// values until then.
     fn variables(&mut self) -> Vec<Variable>;
 
-    /// Returns the number of values that can be proposed and decided.
+    /// Returns the number of values that an [`Event::Input`] can have.
     fn value_count(&self) -> u8;
+
+    /// Returns those requirements of the protocol's own that the proof understands.
+    fn own_requirements(&self) -> Vec<OwnRequirement> {
+        Vec::new()
+    }
 
     /// Runs the handler of an event. Its first questions get these answers.
     fn run(&mut self, event: &Event, answers: &[Answer]) -> Reply;
 
-    /// Returns the text of a pattern, with these names for its ballots in ascending order.
-    fn describe(&mut self, pattern: Pattern, ballots: &[&str]) -> String;
+    /// Returns true if a dict may have the entry `low` although `high` is its highest in the order
+    /// of a [`Question::Highest`].
+    ///
+    /// # Errors
+    /// A clause that says why the two entries have no such order, and what to write instead.
+    fn is_at_most(&mut self, _order: u32, _low: &Datum, _high: &Datum) -> Result<bool, String> {
+        Ok(true)
+    }
+
+    /// Returns the text of a pattern, with these texts for its ballots in ascending order, and with
+    /// the [`Datum::names`].
+    fn describe(&mut self, pattern: Pattern, ballots: &[&str], names: &[bool]) -> String;
+}
+
+/// A requirement that a protocol states itself.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct OwnRequirement {
+    /// Its name in a verdict.
+    pub name: String,
+    /// What it follows from.
+    pub claim: Claim,
+}
+
+/// What the proof can show in the place of an [`OwnRequirement`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Claim {
+    /// At most one value is ever decided.
+    Agreement,
+    /// No two processes ever lead in the same term. Such a requirement is a *leadership*.
+    OneLeader,
 }
 
 /// The number of a message, or of the content of a variable, up to the order of its ballots. The
@@ -41,6 +76,8 @@ pub struct Datum {
     pub pattern: Pattern,
     /// Its ballots in ascending order, without duplicates and without the default ballot.
     pub ballots: Vec<u64>,
+    /// For each name of a process in it, whether that is the owner.
+    pub names: Vec<bool>,
     /// The register of each of its sets of voters. A message has none.
     pub voters: Vec<u8>,
 }
@@ -63,9 +100,18 @@ pub enum VariableKind {
     Volatile,
     /// It survives a crash.
     Durable,
+    /// It survives a crash, and says which role the process has.
+    Role,
     /// It is volatile, and is a timer that runs unless it has its initial content. It gets that
     /// content just before it fires.
     Timer,
+}
+
+impl VariableKind {
+    /// Returns true if a crash leaves the variable as it is.
+    pub fn survives_crash(self) -> bool {
+        matches!(self, Self::Durable | Self::Role)
+    }
 }
 
 /// What a step handles.
@@ -89,24 +135,55 @@ pub enum Question {
     Variable(usize),
     /// Asks for the `Number` of a new ballot above this one, which is 0 for the default ballot.
     BallotAbove(u64),
+    /// Asks for the same, but of a ballot that other processes can get too.
+    EpochAbove(u64),
+    /// Asks for the `Truth` of whether this ballot is the marked one.
+    IsMarked(u64),
+    /// Asks for the `Truth` of whether a process is the owner.
+    IsOwner(Party),
     /// Asks for any `Number` below this one.
     Choice(u32),
     /// Asks for the `Number` of an unused register, which has no voters.
     NewVoters,
-    /// Asks for the `Truth` of whether the sender is among the voters in this register.
-    HasSender(u8),
-    /// Adds the sender to the voters in this register. The answer is `Done`.
-    AddSender(u8),
+    /// Asks for the `Number` of an unused register, which has some voters of whom nothing is known.
+    ForgottenVoters,
+    /// Asks for the `Truth` of whether a process is among the voters in this register.
+    Has(u8, Party),
+    /// Adds a process to the voters in this register. The answer is `Done`.
+    Add(u8, Party),
+    /// Does the same for a dict, and gives the process this entry.
+    Insert(Dict, Party, Datum),
+    /// Asks for the `Content` of the entry that is the highest of a dict, which is not empty, in the
+    /// order with this number.
+    Highest(Dict, u32),
     /// Asks for the `Truth` of whether a register has at least so many voters.
     HasAtLeast(u8, Threshold),
     /// Asks for the `Truth` of whether a register has exactly so many voters.
     HasExactly(u8, Threshold),
 }
 
+/// One of the two processes that a step knows.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub enum Party {
+    /// The process that takes the step.
+    Itself,
+    /// The sender of the message that the step handles.
+    Sender,
+}
+
+/// A dict by sender.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Dict {
+    /// The register of its keys.
+    pub register: u8,
+    /// A number that the dict keeps all its life. Dicts of one family share a list of entries.
+    pub family: u32,
+}
+
 /// The answer to a [`Question`].
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 pub enum Answer {
-    /// The content of a variable.
+    /// The content of a variable, or an entry.
     Content(Datum),
     /// A ballot, a choice or a register.
     Number(u64),
@@ -146,6 +223,9 @@ pub struct Effects {
     pub decisions: Vec<u8>,
     /// The votes that it reports to the monitors, each as a ballot and the index of a value.
     pub votes: Vec<(u64, u8)>,
+    /// Each term that the process may have come to lead, with the index of its leadership among
+    /// the [own requirements](Machine::own_requirements).
+    pub leads: Vec<(u64, u8)>,
 }
 
 /// The receivers of a message.
@@ -159,4 +239,8 @@ pub enum Audience {
     Others,
     /// Every process.
     All,
+    /// The owner, whose name was stored or sent.
+    Owner,
+    /// Another process whose name was stored or sent.
+    NotOwner,
 }

@@ -70,7 +70,7 @@ impl Patterns {
         let alike = self.by_term.entry(Term::exact(&data)).or_default();
         for &pattern in alike.iter() {
             if self.all[pattern as usize].0.downcast_ref() == Some(&data) {
-                return Ok(Datum { pattern, ballots, voters: Vec::new() });
+                return Ok(Datum { pattern, ballots, ..Datum::default() });
             }
         }
 
@@ -83,7 +83,7 @@ impl Patterns {
             text(&renamed)
         };
         self.all.push((Box::new(data), Box::new(describe)));
-        Ok(Datum { pattern, ballots, voters: Vec::new() })
+        Ok(Datum { pattern, ballots, ..Datum::default() })
     }
 
     /// Returns the typed data of a datum, or `None` if it has another type.

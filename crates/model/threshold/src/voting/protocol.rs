@@ -115,6 +115,7 @@ impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
                     self.cx.send(other, message.clone());
                 }
             }
+            Audience::Owner | Audience::NotOwner => unreachable!("a handler in Rust has no names"),
         }
     }
 

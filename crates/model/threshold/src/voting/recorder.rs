@@ -3,16 +3,17 @@
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::cell::{Cell, OnceCell};
 
 use quorate_kernel::{Ballot, Epoch, Figure, Mutation, RuleId, Stable};
 
 use super::context::{Host, OutputOf, RecordOf, VotingHandlers};
-use super::machine::{Answer, Audience, Datum, Question, Reply};
-use super::patterns::{ballot_of, number_of};
+use super::machine::{Answer, Audience, Datum, Party, Question, Reply};
+use super::patterns::{Patterns, ballot_of, number_of};
 use crate::formula::Threshold;
 
 /// The most questions that a handler may ask after one that has no answer.
-const GUESSES_MAX: u32 = 1_000;
+const GUESSES_MAX: usize = 1_000;
 
 /// The ballot that a handler gets as a guess. It is above all that the prover uses.
 const GUESSED_BALLOT: u64 = 1 << 20;
@@ -22,59 +23,64 @@ const GUESSED_BALLOT: u64 = 1 << 20;
 /// A handler cannot be stopped at a question. So it goes on with guesses, and its result is
 /// dropped.
 pub(super) struct Dialogue<'a> {
-    answers: core::slice::Iter<'a, Answer>,
-    pub(super) interruption: Option<Reply>,
-    guesses: u32,
+    answers: &'a [Answer],
+    /// The number of questions so far.
+    asked: Cell<usize>,
+    pub(super) interruption: OnceCell<Reply>,
 }
 
 impl<'a> Dialogue<'a> {
     pub(super) fn new(answers: &'a [Answer]) -> Self {
-        Self { answers: answers.iter(), interruption: None, guesses: 0 }
+        Self { answers, asked: Cell::new(0), interruption: OnceCell::new() }
     }
 
-    fn ask(&mut self, question: impl FnOnce() -> Question) -> Option<&'a Answer> {
-        let answer = self.answers.next();
+    fn ask(&self, question: impl FnOnce() -> Question) -> Option<&'a Answer> {
+        let index = self.asked.replace(self.asked.get() + 1);
+        let answer = self.answers.get(index);
         if answer.is_none() {
-            self.interruption.get_or_insert_with(|| Reply::Asks(question()));
+            self.interruption.get_or_init(|| Reply::Asks(question()));
             // This ends a loop that the guesses never leave. The caller catches the panic.
-            self.guesses += 1;
-            assert!(self.guesses <= GUESSES_MAX, "the step has too many questions");
+            assert!(index < self.answers.len() + GUESSES_MAX, "the step has too many questions");
         }
         answer
     }
 
     /// Returns the content of a variable, if it has been given.
-    pub(super) fn content(&mut self, variable: usize) -> Option<&'a Datum> {
+    pub(super) fn content(&self, variable: usize) -> Option<&'a Datum> {
         match self.ask(|| Question::Variable(variable)) {
             Some(Answer::Content(datum)) => Some(datum),
             _ => None,
         }
     }
 
-    fn number(&mut self, question: Question, guess: u64) -> u64 {
+    fn number(&self, question: Question, guess: u64) -> u64 {
         match self.ask(|| question) {
             Some(Answer::Number(number)) => *number,
             _ => guess,
         }
     }
 
-    fn truth(&mut self, question: impl FnOnce() -> Question) -> bool {
+    fn truth(&self, question: impl FnOnce() -> Question) -> bool {
         self.ask(question) == Some(&Answer::Truth(true))
     }
 
     /// Notes that the handler is not anonymous.
-    pub(super) fn refuse(&mut self, why: String) {
-        self.interruption.get_or_insert(Reply::Refuses(why));
+    pub(super) fn refuse(&self, why: String) {
+        self.interruption.get_or_init(|| Reply::Refuses(why));
     }
 }
 
 /// Carries out the calls of a handler by asking the prover.
 pub(super) struct Recorder<'a, 'd, H: VotingHandlers> {
-    pub(super) dialogue: &'a mut Dialogue<'d>,
+    pub(super) dialogue: &'a Dialogue<'d>,
+    pub(super) patterns: &'a Patterns,
     pub(super) mutation: Mutation,
     /// The register of each set of voters that is not empty.
     pub(super) registers: BTreeMap<H::Tally, u8>,
-    /// The stable storage before the step, and after each of its records.
+    /// The variable of the stable storage, and its content before the step once that is needed.
+    pub(super) disk_variable: usize,
+    pub(super) first_disk: OnceCell<H::Stable>,
+    /// The stable storage after each record of the step.
     pub(super) disks: Vec<H::Stable>,
     pub(super) sends: Vec<(Audience, H::Message)>,
     /// Each timer that is set (`true`) or cancelled, in order.
@@ -90,7 +96,12 @@ impl<H: VotingHandlers> Recorder<'_, '_, H> {
 
 impl<H: VotingHandlers> Host<H> for Recorder<'_, '_, H> {
     fn stable(&self) -> &H::Stable {
-        self.disks.last().expect("the first disk is that before the step")
+        // Each further variable multiplies the orders of ballots, so a step asks only if it must.
+        let ask = || match self.dialogue.content(self.disk_variable) {
+            Some(disk) => self.patterns.data(disk).expect("a disk keeps its type"),
+            None => H::Stable::default(),
+        };
+        self.disks.last().unwrap_or_else(|| self.first_disk.get_or_init(ask))
     }
 
     fn persist(&mut self, record: RecordOf<H>) {
@@ -119,13 +130,9 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, '_, H> {
         ballot_of(self.dialogue.number(Question::BallotAbove(number_of(above)), GUESSED_BALLOT))
     }
 
-    fn epoch_above(&mut self, _: Epoch) -> Epoch {
-        self.dialogue.refuse(
-            "a handler draws an epoch, which several processes can get; the proof needs ballots \
-             from ballot_above"
-                .into(),
-        );
-        quorate_kernel::engine::epoch_of(ballot_of(GUESSED_BALLOT))
+    fn epoch_above(&mut self, above: Epoch) -> Epoch {
+        let question = Question::EpochAbove(number_of(above.into()));
+        quorate_kernel::engine::epoch_of(ballot_of(self.dialogue.number(question, GUESSED_BALLOT)))
     }
 
     fn choose(&mut self, options: u32) -> u32 {
@@ -143,8 +150,8 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, '_, H> {
         };
         self.registers.insert(tally.clone(), register);
 
-        let had_sender = self.dialogue.truth(|| Question::HasSender(register));
-        self.dialogue.ask(|| Question::AddSender(register));
+        let had_sender = self.dialogue.truth(|| Question::Has(register, Party::Sender));
+        self.dialogue.ask(|| Question::Add(register, Party::Sender));
         !had_sender
     }
 

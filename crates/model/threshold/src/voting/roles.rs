@@ -9,6 +9,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::cell::OnceCell;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::engine::{ballots_in, has_other_ballots, run_with_opaque_ballots};
@@ -38,6 +39,8 @@ type MachineFn = dyn Fn(&Setup, Mutation, Catch) -> Result<Box<dyn Machine>, Str
 pub struct AnonymousCode {
     /// Returns the machine for a setup and a mutant, or says why there is none.
     pub machine: Arc<MachineFn>,
+    /// The names of the [own requirements](Machine::own_requirements) of each of those machines.
+    pub own_requirements: Vec<String>,
 }
 
 impl Debug for AnonymousCode {
@@ -62,7 +65,7 @@ impl AnonymousCode {
             let roles = P::roles(&config, mutation);
             Ok(Box::new(RustMachine::new(roles, P::domain(&config), catch)?))
         };
-        Self { machine: Arc::new(machine) }
+        Self { machine: Arc::new(machine), own_requirements: Vec::new() }
     }
 }
 
@@ -134,7 +137,7 @@ trait Role {
 struct Step<'a, 'd> {
     event: &'a Event,
     shared: &'a mut Shared,
-    dialogue: &'a mut Dialogue<'d>,
+    dialogue: &'a Dialogue<'d>,
     effects: Effects,
 }
 
@@ -265,8 +268,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
     fn run(&self, index: usize, step: &mut Step<'_, '_>) -> Result<(), String> {
         let (memory_variable, disk_variable) = (2 * index, 2 * index + 1);
 
-        // 1. The handler can read all of its role, so the step asks for that first.
-        let Some(disk) = step.dialogue.content(disk_variable) else { return Ok(()) };
+        // 1. The handler can read all of its memory, so the step asks for that first.
         let mut memory = None;
         if *step.event != Event::Boot {
             let Some(content) = step.dialogue.content(memory_variable) else { return Ok(()) };
@@ -286,7 +288,10 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             dialogue: step.dialogue,
             mutation: self.mutation,
             registers,
-            disks: alloc::vec![patterns.data(disk).expect("a disk keeps its type")],
+            patterns,
+            disk_variable,
+            first_disk: OnceCell::new(),
+            disks: Vec::new(),
             sends: Vec::new(),
             timers: Vec::new(),
             outputs: Vec::new(),
@@ -298,7 +303,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             return Err(READS_BALLOT.into());
         }
         let Recorder { registers, disks, sends, timers, outputs, .. } = recorder;
-        if step.dialogue.interruption.is_some() {
+        if step.dialogue.interruption.get().is_some() {
             return Ok(());
         }
 
@@ -309,7 +314,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
         new_memory.voters.extend(registers.values());
         step.write(memory_variable, new_memory);
 
-        for disk in disks.into_iter().skip(1) {
+        for disk in disks {
             let stored = Vec::from_iter(
                 step.effects
                     .writes
@@ -403,9 +408,13 @@ impl Machine for RustMachine {
     }
 
     fn run(&mut self, event: &Event, answers: &[Answer]) -> Reply {
-        let dialogue = &mut Dialogue::new(answers);
-        let mut step =
-            Step { event, shared: &mut self.shared, dialogue, effects: Effects::default() };
+        let dialogue = Dialogue::new(answers);
+        let mut step = Step {
+            event,
+            shared: &mut self.shared,
+            dialogue: &dialogue,
+            effects: Effects::default(),
+        };
 
         let panic = (self.catch)(&mut || {
             if let Err(why) = dispatch(&self.roles, &mut step) {
@@ -414,14 +423,15 @@ impl Machine for RustMachine {
         });
 
         // What has happened after an interruption rests on guesses.
-        match (step.dialogue.interruption.take(), panic) {
+        let effects = step.effects;
+        match (dialogue.interruption.into_inner(), panic) {
             (Some(reply), _) => reply,
             (None, Err(text)) => Reply::Fails(text),
-            (None, Ok(())) => Reply::Done(step.effects),
+            (None, Ok(())) => Reply::Done(effects),
         }
     }
 
-    fn describe(&mut self, pattern: Pattern, ballots: &[&str]) -> String {
+    fn describe(&mut self, pattern: Pattern, ballots: &[&str], _: &[bool]) -> String {
         self.shared.patterns.describe(pattern, ballots)
     }
 }

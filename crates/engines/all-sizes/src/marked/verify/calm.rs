@@ -4,14 +4,16 @@
 //! of states. Every delivery of a real run is either that of a pending [`Letter`], which must
 //! arrive, or one that the [`Traffic`] allows. At the end of the real ballot no letter is pending.
 
+use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use quorate_threshold::voting::machine::Audience;
+use quorate_threshold::voting::machine::{self, Audience};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::rules::{Located, MAIN, Move, Rules};
+use super::rules::{Arrow, MAIN, Move, Rules, Trigger};
 use super::voters::{Size, Use};
+use crate::marked::Few;
 
 /// The most nodes of one search.
 const NODES_MAX: usize = 2_000_000;
@@ -33,22 +35,22 @@ enum Party {
 struct Letter {
     sender: Party,
     receiver: Party,
-    message: Located,
+    message: usize,
 }
 
 /// The leader's messages so far. A message maps to true if it has gone out in one send that was no
 /// reply, so that each process gets it at most once.
-type Sent = BTreeMap<Located, bool>;
+type Sent = BTreeMap<usize, bool>;
 
 /// The messages of one step.
-type Sends = Vec<(Audience, Located)>;
+type Sends = Vec<(Audience, usize)>;
 
 /// The messages that may arrive any number of times.
 #[derive(Default)]
 struct Traffic {
-    to_anybody: BTreeSet<Located>,
+    to_anybody: BTreeSet<usize>,
     /// Replies that only the leader's main part gets.
-    to_leader: BTreeSet<Located>,
+    to_leader: BTreeSet<usize>,
 }
 
 /// A situation during the ballot.
@@ -56,9 +58,9 @@ struct Traffic {
 struct Node {
     /// Either `Leader`, or `Witness` in the search where the two are one process.
     leader: Party,
-    state: Located,
+    state: usize,
     /// Whether each of the leader's sets of voters has the witness.
-    has_witness: Vec<bool>,
+    has_witness: Few<bool>,
     /// Whether the witness was in the set at the last test that fell short of an available
     /// threshold, if there was one.
     last_test: Option<bool>,
@@ -74,34 +76,30 @@ pub(super) struct CalmBallots<'a> {
     rules: &'a Rules,
     is_available: Vec<bool>,
     /// Sets of states. The first ones have the states of each part that are up and below c.
-    state_sets: Vec<Rc<BTreeSet<Located>>>,
-    set_ids: FxHashMap<Rc<BTreeSet<Located>>, usize>,
+    state_sets: Vec<Rc<BTreeSet<usize>>>,
+    set_ids: FxHashMap<Rc<BTreeSet<usize>>, usize>,
     traffic: FxHashMap<Sent, Rc<Traffic>>,
-    reactions: FxHashMap<(usize, Sent, Located), Vec<(Sends, usize)>>,
+    reactions: FxHashMap<(usize, Sent, usize), Vec<(Sends, usize)>>,
+    /// The result of [`Self::is_final`] for each state and timer so far.
+    finals: FxHashMap<(usize, Trigger), bool>,
     /// The result of [`Self::decides`] for the nodes of which it is known.
     verdicts: FxHashMap<Node, bool>,
 }
 
 /// Returns the moves on messages in which no ballot is above c, each with its message.
-fn calm_moves(rules: &Rules, state: Located) -> impl Iterator<Item = (Located, &Move)> {
-    rules.moves_from(state).filter_map(|step| {
-        let message = step.message()?;
-        let is_calm = step.is_in_turn()
-            && message.highest().is_le()
-            && step.reads.iter().all(|(_, content)| content.highest().is_le());
-        is_calm.then_some((message, step))
-    })
+fn calm_moves(rules: &Rules, state: usize) -> impl Iterator<Item = (usize, Arrow, &Move)> {
+    let calm =
+        rules.moves_from(state).filter(|(_, step)| step.is_in_turn() && step.highest.is_le());
+    calm.filter_map(|(arrow, step)| Some((step.message()?, arrow, step)))
 }
 
 impl<'a> CalmBallots<'a> {
     /// Prepares the searches. They rely on lemma 1, by which no step on a message draws.
     pub(super) fn new(rules: &'a Rules) -> Self {
         let mut first_sets = vec![BTreeSet::new(); rules.part_count];
-        for (id, state) in rules.states.iter().enumerate() {
-            if state.is_up {
-                let ballot_count = state.ballot_count;
-                let located = Located { id: id as u32, ballot_count, place: 2 * ballot_count };
-                first_sets[state.part].insert(located);
+        for (id, state) in rules.states.items.iter().enumerate() {
+            if state.is_up && rules.is_early(id) {
+                first_sets[state.part].insert(id);
             }
         }
 
@@ -112,20 +110,40 @@ impl<'a> CalmBallots<'a> {
             set_ids: FxHashMap::default(),
             traffic: FxHashMap::default(),
             reactions: FxHashMap::default(),
+            finals: FxHashMap::default(),
             verdicts: FxHashMap::default(),
         }
     }
 
-    /// Returns true if the leader is sure to decide after a timeout that draws c above all others.
-    pub(super) fn is_final(&mut self, from: Located, timeout: &Move) -> Result<bool, String> {
-        let set_count = self.rules.state(from).sizes.len();
+    /// Returns true if the leader is sure to decide once a timer draws c in an early state.
+    pub(super) fn is_final(&mut self, from: usize, timer: Trigger) -> Result<bool, String> {
+        if let Some(known) = self.finals.get(&(from, timer)) {
+            return Ok(*known);
+        }
+
+        let draws_c = |(_, step): &(Arrow, &Move)| {
+            let is_calm = step.is_in_turn() && step.highest.is_eq();
+            is_calm && step.trigger == timer && step.draw == Some(Ordering::Equal)
+        };
+        let timeouts = Vec::from_iter(self.rules.moves_from(from).filter(draws_c));
+        let mut is_final = !timeouts.is_empty();
+        for (timeout, _) in timeouts {
+            is_final = is_final && self.decides_after(from, timeout)?;
+        }
+        self.finals.insert((from, timer), is_final);
+        Ok(is_final)
+    }
+
+    fn decides_after(&mut self, from: usize, timeout: Arrow) -> Result<bool, String> {
+        let sizes = self.rules.sizes(from);
+        let set_count = sizes.len();
         if set_count > SETS_MAX {
             return Err("a process has too many sets of voters".into());
         }
 
         for leader in [Party::Leader, Party::Witness] {
             for members in 0..1_u32 << set_count {
-                let sizes = self.rules.state(from).sizes.iter().enumerate();
+                let sizes = sizes.iter().enumerate();
                 let has_witness =
                     sizes.map(|(set, size)| *size != Size::Empty && members >> set & 1 == 1);
                 let before = Node {
@@ -166,7 +184,9 @@ impl<'a> CalmBallots<'a> {
                 Some(had_witness) => !had_witness,
                 None => node.leader == Party::Witness,
             };
-            if verdict == Some(false) || (node.pending.is_empty() && fits_choice) {
+            let mut uses = calm_moves(self.rules, node.state).flat_map(|(.., step)| &step.log.uses);
+            let recalls = uses.any(|(_, used)| *used == Use::Recalls);
+            if verdict == Some(false) || recalls || (node.pending.is_empty() && fits_choice) {
                 self.verdicts.insert(first, false);
                 return Ok(false);
             }
@@ -185,24 +205,24 @@ impl<'a> CalmBallots<'a> {
         let traffic = self.traffic(&node.sent);
         let mut successors = Vec::new();
 
-        for (message, step) in calm_moves(rules, node.state) {
+        for (message, arrow, _) in calm_moves(rules, node.state) {
             let may_arrive =
                 traffic.to_anybody.contains(&message) || traffic.to_leader.contains(&message);
-            if may_arrive && !step.is_idle {
-                successors.extend(self.after_leader(node, step, Party::Witness));
-                successors.extend(self.after_leader(node, step, Party::Other));
+            if may_arrive && !arrow.is_idle {
+                successors.extend(self.after_leader(node, arrow, Party::Witness));
+                successors.extend(self.after_leader(node, arrow, Party::Other));
             }
         }
 
         for letter in &node.pending {
             let mut rest = node.clone();
             rest.pending.remove(letter);
-            let home = rules.home(letter.message);
+            let home = rules.messages[letter.message].home;
 
             if letter.receiver == node.leader && home == MAIN {
-                for (message, step) in calm_moves(rules, node.state) {
+                for (message, arrow, _) in calm_moves(rules, node.state) {
                     if message == letter.message {
-                        successors.extend(self.after_leader(&rest, step, letter.sender));
+                        successors.extend(self.after_leader(&rest, arrow, letter.sender));
                     }
                 }
             } else {
@@ -219,22 +239,27 @@ impl<'a> CalmBallots<'a> {
 
     /// Returns the node after a move of the leader's main part on a message from `sender`. Returns
     /// `None` if the move decides, or if it contradicts what is known of the witness.
-    fn after_leader(&self, node: &Node, step: &Move, sender: Party) -> Option<Node> {
+    fn after_leader(&self, node: &Node, arrow: Arrow, sender: Party) -> Option<Node> {
+        let step = self.rules.step(arrow);
         if !step.decisions.is_empty() {
             return None;
         }
 
-        let log = &self.rules.logs[step.log];
+        let is_witness = |party| match party {
+            machine::Party::Sender => sender == Party::Witness,
+            machine::Party::Itself => node.leader == Party::Witness,
+        };
+        let log = &step.log;
         let mut has_witness = log.tags_during(&node.has_witness);
         let mut last_test = node.last_test;
         for &(set, used) in &log.uses {
             match used {
-                Use::Finds { is_member }
-                    if sender == Party::Witness && is_member != has_witness[set] =>
+                Use::Finds { party, is_member }
+                    if is_witness(party) && is_member != has_witness[set] =>
                 {
                     return None;
                 }
-                Use::Adds if sender == Party::Witness => has_witness[set] = true,
+                Use::Adds { party, .. } if is_witness(party) => has_witness[set] = true,
                 Use::FallsShort { threshold } if self.is_available[threshold] => {
                     last_test = Some(has_witness[set]);
                 }
@@ -243,9 +268,10 @@ impl<'a> CalmBallots<'a> {
         }
 
         let has_witness = log.tags_after(&has_witness);
-        let mut next = Node { state: step.to, has_witness, last_test, ..node.clone() };
+        let mut next = Node { state: arrow.to, has_witness, last_test, ..node.clone() };
         for &(audience, message) in &step.sends {
-            let is_once = audience != Audience::Sender && !next.sent.contains_key(&message);
+            let is_once = matches!(audience, Audience::All | Audience::Others | Audience::Itself)
+                && !next.sent.contains_key(&message);
             next.sent.insert(message, is_once);
         }
         self.post(&mut next, node.leader, sender, &step.sends);
@@ -253,7 +279,7 @@ impl<'a> CalmBallots<'a> {
     }
 
     /// Adds the letters of a step in which `actor` handles a message from `sender`.
-    fn post(&self, node: &mut Node, actor: Party, sender: Party, sends: &[(Audience, Located)]) {
+    fn post(&self, node: &mut Node, actor: Party, sender: Party, sends: &[(Audience, usize)]) {
         for &(audience, message) in sends {
             for receiver in [node.leader, Party::Witness] {
                 let is_addressed = match audience {
@@ -261,9 +287,11 @@ impl<'a> CalmBallots<'a> {
                     Audience::Itself => receiver == actor,
                     Audience::Others => receiver != actor,
                     Audience::All => true,
+                    Audience::Owner | Audience::NotOwner => false,
                 };
                 // The traffic covers the other parts of a leader that is not the witness.
-                let is_followed = receiver == Party::Witness || self.rules.home(message) == MAIN;
+                let is_followed =
+                    receiver == Party::Witness || self.rules.messages[message].home == MAIN;
                 if is_addressed && is_followed {
                     node.pending.insert(Letter { sender: actor, receiver, message });
                 }
@@ -272,7 +300,7 @@ impl<'a> CalmBallots<'a> {
     }
 
     /// Returns what a part of the witness can send on a message, each with its states after that.
-    fn reactions(&mut self, set: usize, sent: &Sent, letter: Located) -> Vec<(Sends, usize)> {
+    fn reactions(&mut self, set: usize, sent: &Sent, letter: usize) -> Vec<(Sends, usize)> {
         let key = (set, sent.clone(), letter);
         if let Some(reactions) = self.reactions.get(&key) {
             return reactions.clone();
@@ -280,19 +308,19 @@ impl<'a> CalmBallots<'a> {
 
         // The traffic only grows, so it has all that may have come since the part's last letter.
         let traffic = self.traffic(sent);
-        let mut open: Vec<Located> = self.state_sets[set].iter().copied().collect();
+        let mut open: Vec<usize> = self.state_sets[set].iter().copied().collect();
         let mut seen = FxHashSet::default();
-        let mut targets: BTreeMap<Sends, BTreeSet<Located>> = BTreeMap::new();
+        let mut targets: BTreeMap<Sends, BTreeSet<usize>> = BTreeMap::new();
         while let Some(state) = open.pop() {
             if !seen.insert(state) {
                 continue;
             }
-            for (message, step) in calm_moves(self.rules, state) {
+            for (message, arrow, step) in calm_moves(self.rules, state) {
                 if traffic.to_anybody.contains(&message) {
-                    open.push(step.to);
+                    open.push(arrow.to);
                 }
                 if message == letter {
-                    targets.entry(step.sends.clone()).or_default().insert(step.to);
+                    targets.entry(step.sends.clone()).or_default().insert(arrow.to);
                 }
             }
         }
@@ -342,18 +370,18 @@ impl<'a> CalmBallots<'a> {
             if !seen.insert((state, taken.clone())) {
                 continue;
             }
-            for (message, step) in calm_moves(self.rules, state) {
+            for (message, arrow, step) in calm_moves(self.rules, state) {
                 // Unless the message is in the traffic, its sender is known to be the leader.
                 let is_from_leader = !traffic.to_anybody.contains(&message);
                 let can_arrive =
                     !is_from_leader || (sent.contains_key(&message) && !taken.contains(&message));
-                if step.is_idle || !can_arrive {
+                if arrow.is_idle || !can_arrive {
                     continue;
                 }
 
                 for &(audience, answer) in &step.sends {
                     let is_reply = is_from_leader && audience == Audience::Sender;
-                    if is_reply && self.rules.home(answer) == MAIN {
+                    if is_reply && self.rules.messages[answer].home == MAIN {
                         traffic.to_leader.insert(answer);
                     } else {
                         traffic.to_anybody.insert(answer);
@@ -364,7 +392,7 @@ impl<'a> CalmBallots<'a> {
                 if is_from_leader {
                     taken.insert(message);
                 }
-                open.push((step.to, taken));
+                open.push((arrow.to, taken));
             }
         }
     }

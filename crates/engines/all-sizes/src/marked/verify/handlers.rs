@@ -1,18 +1,22 @@
 //! Calls the machine, and remembers its replies.
 
+use std::cmp::Ordering;
 use std::rc::Rc;
 
-use quorate_threshold::voting::machine::{Answer, Event, Machine, Reply, Variable, VariableKind};
+use quorate_threshold::voting::machine::{Datum, Machine, Reply, Variable, VariableKind};
 use rustc_hash::FxHashMap;
 
-use super::rules::MAIN;
-use crate::marked::certificate::{BALLOT_NAMES, Part};
+use super::rules::{MAIN, Shape};
+use super::step::Path;
+use crate::marked::certificate::{DATUM_BALLOTS_MAX, FORM_NAMES, Part, ballot_names};
 
 /// A machine whose variables are divided into parts.
 pub(super) struct Handlers<'a> {
     machine: &'a mut dyn Machine,
     parts: &'a [Part],
-    replies: FxHashMap<(Event, Vec<Answer>), Rc<Reply>>,
+    replies: FxHashMap<Vec<u64>, Rc<Reply>>,
+    comparisons: FxHashMap<(u32, Datum, Datum), Result<bool, String>>,
+    texts: FxHashMap<Shape, String>,
     /// The variables that are known so far.
     pub(super) variables: Vec<Variable>,
     /// The part of each of those.
@@ -22,17 +26,31 @@ pub(super) struct Handlers<'a> {
 impl<'a> Handlers<'a> {
     /// Wraps a machine that has not been asked for its variables yet.
     pub(super) fn new(machine: &'a mut dyn Machine, parts: &'a [Part]) -> Self {
-        let (variables, part_of) = (Vec::new(), Vec::new());
-        Self { machine, parts, replies: FxHashMap::default(), variables, part_of }
+        let (replies, comparisons, texts, variables, part_of) = Default::default();
+        Self { machine, parts, replies, comparisons, texts, variables, part_of }
     }
 
-    /// Runs a handler. The ballots are ranks, so that many steps share one call.
-    pub(super) fn run(&mut self, event: Event, answers: Vec<Answer>) -> Rc<Reply> {
-        let reply = self
-            .replies
-            .entry((event, answers))
-            .or_insert_with_key(|(event, answers)| Rc::new(self.machine.run(event, answers)));
+    /// Runs the handler of a path with these ballots. It gets their ranks, so that many paths share
+    /// one call.
+    pub(super) fn run(&mut self, path: &Path, numbers: &[u64]) -> Rc<Reply> {
+        let reply = self.replies.entry(path.signature(numbers)).or_insert_with(|| {
+            let (event, answers) = path.ranked();
+            Rc::new(self.machine.run(&event, &answers))
+        });
         Rc::clone(reply)
+    }
+
+    /// Compares two entries, whose ballots are ranks.
+    pub(super) fn is_at_most(
+        &mut self,
+        order: u32,
+        low: Datum,
+        high: Datum,
+    ) -> Result<bool, String> {
+        let known = self.comparisons.entry((order, low, high));
+        known
+            .or_insert_with_key(|(order, low, high)| self.machine.is_at_most(*order, low, high))
+            .clone()
     }
 
     /// Makes sure that a variable which a step has named is known.
@@ -41,6 +59,15 @@ impl<'a> Handlers<'a> {
             return Ok(());
         }
 
+        self.learn_all()?;
+        if index >= self.variables.len() {
+            return Err("a step uses a variable that the machine does not have".into());
+        }
+        Ok(())
+    }
+
+    /// Takes over the variables that the machine knows by now.
+    pub(super) fn learn_all(&mut self) -> Result<(), String> {
         for variable in self.machine.variables().into_iter().skip(self.variables.len()) {
             let name = &variable.name;
             let mut owners =
@@ -55,20 +82,29 @@ impl<'a> Handlers<'a> {
             self.part_of.push(part);
             self.variables.push(variable);
         }
-
-        if index >= self.variables.len() {
-            return Err("a step uses a variable that the machine does not have".into());
-        }
         Ok(())
     }
 
-    /// Returns the text of a pattern whose ballots have these ranks, which count from 1.
-    pub(super) fn text(&mut self, pattern: u32, ranks: &[u64]) -> Result<String, String> {
-        let mut names = Vec::new();
-        for rank in ranks {
-            let name = BALLOT_NAMES.get(*rank as usize - 1);
-            names.push(*name.ok_or("a state or a message has too many ballots")?);
+    /// Returns the text of a shape, as the certificate has it.
+    pub(super) fn text(&mut self, shape: &Shape) -> Result<String, String> {
+        if shape.ballots.len() > DATUM_BALLOTS_MAX {
+            return Err("a variable or a message has too many ballots".into());
         }
-        Ok(self.machine.describe(pattern, &names))
+        if let Some(text) = self.texts.get(shape) {
+            return Ok(text.clone());
+        }
+
+        let count = |order| shape.ballots.iter().filter(|ballot| **ballot == order).count();
+        let has_c = count(Ordering::Equal) > 0;
+        let names = ballot_names(count(Ordering::Less), has_c, count(Ordering::Greater));
+        let text = self.machine.describe(shape.pattern, &names, &shape.names);
+        self.texts.insert(shape.clone(), text.clone());
+        Ok(text)
+    }
+
+    /// Returns the form of a message that has a [text](Self::text).
+    pub(super) fn form(&mut self, shape: &Shape) -> String {
+        let names = vec![false; shape.names.len()];
+        self.machine.describe(shape.pattern, &FORM_NAMES[..shape.ballots.len()], &names)
     }
 }

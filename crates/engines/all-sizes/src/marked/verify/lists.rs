@@ -1,41 +1,52 @@
 //! Builds the rules, and checks that the certificate lists each state and message that they reach.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use quorate_threshold::ThresholdFact;
-use quorate_threshold::voting::machine::{Audience, Datum, Effects, Machine, Reply, VariableKind};
-use rustc_hash::FxHashMap;
+use quorate_threshold::voting::machine::{Answer, Event, Machine, VariableKind};
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::builder::{Builder, Job, Shared, Start};
 use super::handlers::Handlers;
-use super::rules::{
-    Arithmetic, Ending, Located, MAIN, MessageKind, Move, Rules, State, Trigger, initial_content,
-};
-use super::step::{Path, Set, Step, ballots_of, contents_of, places, rank};
-use super::voters::VoterLog;
+use super::moves::{Outcome, Run};
+use super::rules::{Arithmetic, Arrow, Ending, MAIN, Message, Rules, Shape, State, Table, Trigger};
+use super::step::Path;
+use super::voters::Use;
 use crate::marked::certificate::Certificate;
 
-/// The most states, and the most messages. The lists alone would not end the search, because any
+/// The most states, messages and entries. The lists alone would not end the search, because any
 /// number of patterns can have the same text.
-const STATES_MAX: usize = 500_000;
+const STATES_MAX: usize = 2_000_000;
 const MESSAGES_MAX: usize = 10_000;
+const ENTRIES_MAX: usize = 2_000;
 
-/// The result of a step, with the ballots and the sets of its path.
-struct Outcome<'a> {
-    ending: Ending,
-    /// The part and the flags after the step.
-    flags: State,
-    contents: BTreeMap<usize, Datum>,
-    sends: &'a [(Audience, Datum)],
-    decisions: &'a [u8],
-    votes: &'a [(u64, u8)],
+/// Where a step gets data from that its state does not have.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stock {
+    /// What other parts can read in a variable.
+    Contents(usize),
+    /// The entries of a family of dicts.
+    Entries(u32),
 }
 
-impl Outcome<'_> {
-    /// Returns an outcome that nobody else can observe.
-    fn silent(ending: Ending, flags: State, contents: BTreeMap<usize, Datum>) -> Self {
-        Self { ending, flags, contents, sends: &[], decisions: &[], votes: &[] }
-    }
+/// The outcomes of one trigger in one part, by the variables that were read.
+/// An outcome holds for each state that has the same contents in those, and the same voters.
+type Outcomes = Vec<(BTreeSet<usize>, FxHashMap<Vec<(usize, usize)>, Rc<Outcome>>)>;
+
+/// The search for the rules.
+pub(super) struct Builder<'a> {
+    pub(super) certificate: &'a Certificate,
+    pub(super) handlers: Handlers<'a>,
+    pub(super) rules: Rules,
+    /// The indices of the shapes or entries in each stock. `None` is an initial content.
+    pub(super) stocks: BTreeMap<Stock, BTreeSet<Option<usize>>>,
+    message_ids: FxHashMap<Shape, usize>,
+    outcomes: FxHashMap<(usize, Trigger), Outcomes>,
+
+    /// The jobs that have not been run, each of which is a state and a trigger.
+    jobs: Vec<(usize, Trigger)>,
+    /// The jobs that have been run, and have taken from a stock.
+    takers: Vec<(usize, Trigger, Rc<Outcome>)>,
 }
 
 /// Returns the rules of a machine, under the certificate's division into parts.
@@ -53,357 +64,270 @@ pub(super) fn build(
     }
 
     let rules = Rules {
-        states: Vec::new(),
+        states: Table::default(),
         part_count: homeless + 1,
-        messages: BTreeMap::new(),
-        moves: FxHashMap::default(),
-        logs: Vec::new(),
+        shapes: Table::default(),
+        messages: Vec::new(),
+        moves: Table::default(),
+        arrows: Vec::new(),
+        entries: Table::default(),
+        at_most: FxHashSet::default(),
         variables: Vec::new(),
         shared: Vec::new(),
         arithmetic: Arithmetic { thresholds: Vec::new(), facts },
         value_count: machine.value_count(),
+        has_epochs: false,
         has_vote_without_ballot: false,
-        count: 0,
     };
     let mut builder = Builder {
         certificate,
         handlers: Handlers::new(machine, &certificate.parts),
         rules,
-        state_ids: FxHashMap::default(),
-        log_ids: FxHashMap::default(),
-        shared: BTreeMap::new(),
-        new_jobs: Vec::new(),
-        stale_jobs: BTreeSet::new(),
-        rule_counts: BTreeMap::new(),
+        stocks: BTreeMap::new(),
+        message_ids: FxHashMap::default(),
+        outcomes: FxHashMap::default(),
+        jobs: Vec::new(),
+        takers: Vec::new(),
     };
+
+    // Only timers are found later, which no step reads.
+    builder.handlers.learn_all()?;
+    let readable = builder.handlers.variables.len();
     for part in 0..=homeless {
         builder.add_state(State { part, is_up: part == homeless, ..State::default() })?;
     }
-
-    // Stale jobs come last, so that one repetition covers many new contents.
-    let mut crashed = 0;
-    loop {
-        if let Some(job) = builder.new_jobs.pop() {
-            builder.run(job)?;
-        } else if crashed < builder.rules.states.len() {
-            builder.crash(crashed)?;
-            crashed += 1;
-        } else if let Some(job) = builder.stale_jobs.pop_first() {
-            builder.run(job)?;
-        } else {
-            break;
+    while !builder.jobs.is_empty() {
+        while let Some((state, trigger)) = builder.jobs.pop() {
+            builder.run(state, trigger)?;
         }
+        builder.plan_stale_jobs();
     }
+    builder.compare_entries()?;
 
-    let Builder { mut rules, handlers, shared, rule_counts, .. } = builder;
-    rules.count += rule_counts.values().sum::<usize>();
-    rules.shared = shared.keys().map(|&variable| (variable, handlers.part_of[variable])).collect();
+    let Builder { mut rules, handlers, .. } = builder;
+    let read = rules.moves.items.iter().flat_map(|step| &step.reads);
+    let shared = BTreeSet::from_iter(read.map(|(variable, _)| *variable));
+    if builder
+        .stocks
+        .keys()
+        .any(|stock| matches!(stock, Stock::Contents(read) if *read >= readable))
+    {
+        return Err("a step reads a variable that the machine did not have at first".into());
+    }
+    rules.shared =
+        shared.into_iter().map(|variable| (variable, handlers.part_of[variable])).collect();
     rules.variables = handlers.variables;
     Ok(rules)
-}
-
-/// Returns a state that has only the part and the flags of another.
-fn flags_of(state: &State) -> State {
-    let State { part, is_up, has_input, has_decided, .. } = *state;
-    State { part, is_up, has_input, has_decided, ..State::default() }
 }
 
 impl Builder<'_> {
     /// Returns the index of a state. If it is new, checks that it is listed and plans its steps.
     fn add_state(&mut self, state: State) -> Result<usize, String> {
-        if let Some(id) = self.state_ids.get(&state) {
-            return Ok(*id);
+        let (id, is_new) = self.rules.states.insert(state);
+        if !is_new {
+            return Ok(id);
         }
-        let id = self.rules.states.len();
         if id >= STATES_MAX {
             return Err("there are too many states".into());
         }
+        self.rules.arrows.push(Vec::new());
+        let state = &self.rules.states.items[id];
 
         let mut texts = BTreeMap::new();
-        for (index, content) in &state.contents {
-            let text = self.handlers.text(content.pattern, &content.ballots)?;
-            texts.insert(self.handlers.variables[*index].name.clone(), text);
+        for &(variable, shape) in &state.contents {
+            let text = self.handlers.text(&self.rules.shapes.items[shape])?;
+            texts.insert(self.handlers.variables[variable].name.clone(), text);
         }
         let part = self.certificate.parts.get(state.part);
         if part.is_some_and(|part| !part.states.contains(&texts)) {
             return Err(format!("part {} reaches {texts:?}, which is not listed", state.part));
         }
 
-        let mut starts = Vec::new();
-        if state.is_up {
-            for (pattern, message) in &self.rules.messages {
-                if message.home == state.part {
-                    starts.push(Start::Message(*pattern));
-                }
+        let mut triggers = Vec::new();
+        for (index, variable) in self.handlers.variables.iter().enumerate() {
+            if self.handlers.part_of[index] != state.part {
+                continue;
             }
-            for index in state.contents.keys() {
-                if self.handlers.variables[*index].kind == VariableKind::Timer {
-                    starts.push(Start::Timer(*index));
-                }
+            if variable.kind == VariableKind::Timer {
+                triggers.extend(state.get(index).map(|_| Trigger::Timer(index)));
+            } else if state.is_up || variable.kind.survives_crash() {
+                self.stocks.entry(Stock::Contents(index)).or_default().insert(state.get(index));
             }
-            if state.part == MAIN && !state.has_input {
-                starts.extend((0..self.rules.value_count).map(Start::Input));
-            }
+        }
+
+        if !state.is_up {
+            triggers.push(Trigger::Boot);
         } else {
-            starts.push(Start::Boot);
-        }
-        self.new_jobs.extend(starts.into_iter().map(|start| Job { state: id, start }));
-
-        for (index, shared) in &mut self.shared {
-            if self.handlers.part_of[*index] != state.part {
-                continue;
+            let is_at_home = |message: &usize| self.rules.messages[*message].home == state.part;
+            triggers
+                .extend((0..self.rules.messages.len()).filter(is_at_home).map(Trigger::Message));
+            if state.part == MAIN && !state.has_input {
+                triggers.extend((0..self.rules.value_count).map(Trigger::Input));
             }
-            let Some(content) = state.offer(*index, &self.handlers.variables[*index]) else {
-                continue;
-            };
-            if shared.contents.insert(content.pattern, content).is_none() {
-                self.stale_jobs.extend(&shared.readers);
+            if self.certificate.theorem.has_restarts && part.is_some() {
+                triggers.push(Trigger::Crash);
             }
         }
-
-        self.state_ids.insert(state.clone(), id);
-        self.rules.states.push(state);
+        self.jobs.extend(triggers.into_iter().map(|trigger| (id, trigger)));
         Ok(id)
     }
 
-    /// If a message is new, checks that it is listed and plans its steps.
-    fn add_message(&mut self, message: &Datum) -> Result<(), String> {
-        if !message.voters.is_empty() {
-            return Err("a message has voters".into());
+    /// Returns the index of a message. If it is new, checks that it is listed and plans its steps.
+    pub(super) fn add_message(&mut self, shape: Shape) -> Result<usize, String> {
+        if let Some(id) = self.message_ids.get(&shape) {
+            return Ok(*id);
         }
-        let (pattern, ballot_count) = (message.pattern, message.ballots.len());
-        if self.rules.messages.contains_key(&pattern) {
-            return Ok(());
-        }
-        if self.rules.messages.len() >= MESSAGES_MAX {
+        let id = self.rules.messages.len();
+        if id >= MESSAGES_MAX {
             return Err("there are too many messages".into());
         }
 
-        let ranks: Vec<u64> = (1..=ballot_count as u64).collect();
-        let text = self.handlers.text(pattern, &ranks)?;
-        let Some(home) = self.certificate.messages.get(&text) else {
-            return Err(format!("the message {text} can be sent, but is not listed"));
-        };
+        let text = self.handlers.text(&shape)?;
+        let home = self.certificate.messages.get(&text);
+        let home = home.ok_or_else(|| format!("the message {text} is not listed"))?;
         let home = home.unwrap_or(self.certificate.parts.len());
-        self.rules.messages.insert(pattern, MessageKind { text, ballot_count, home });
-
-        for (id, state) in self.rules.states.iter().enumerate() {
+        for (index, state) in self.rules.states.items.iter().enumerate() {
             if state.is_up && state.part == home {
-                self.new_jobs.push(Job { state: id, start: Start::Message(pattern) });
+                self.jobs.push((index, Trigger::Message(id)));
             }
         }
-        Ok(())
+
+        self.message_ids.insert(shape.clone(), id);
+        self.rules.messages.push(Message { form: self.handlers.form(&shape), shape, home });
+        Ok(id)
     }
 
-    /// Returns the contents that a variable of another part has so far. If it gets a further one,
-    /// the job is run again.
-    pub(super) fn foreign_contents(&mut self, index: usize, reader: Job) -> Vec<Datum> {
-        let shared = self.shared.entry(index).or_insert_with(|| {
-            let (variable, part) = (&self.handlers.variables[index], self.handlers.part_of[index]);
-            let states = self.rules.states.iter().filter(|state| state.part == part);
-            let offers = states.filter_map(|state| state.offer(index, variable));
-            let contents = offers.map(|content| (content.pattern, content)).collect();
-            Shared { contents, readers: BTreeSet::new() }
-        });
-        shared.readers.insert(reader);
-        shared.contents.values().cloned().collect()
+    /// Returns the index of an entry.
+    pub(super) fn add_entry(&mut self, family: u32, shape: Shape) -> Result<usize, String> {
+        let (id, _) = self.rules.entries.insert((family, shape));
+        if id >= ENTRIES_MAX {
+            return Err("there are too many entries".into());
+        }
+        self.stocks.entry(Stock::Entries(family)).or_default().insert(Some(id));
+        Ok(id)
     }
 
-    /// Returns what a crash leaves of a part with these flags and contents.
-    fn crashed(&self, flags: &State, mut contents: BTreeMap<usize, Datum>) -> Outcome<'static> {
-        contents.retain(|index, _| self.handlers.variables[*index].kind == VariableKind::Durable);
-        let flags = State { part: flags.part, has_input: flags.has_input, ..State::default() };
-        Outcome::silent(Ending::CutShort, flags, contents)
-    }
-
-    /// Adds the rules of a crash between two steps.
-    fn crash(&mut self, id: usize) -> Result<(), String> {
-        let state = self.rules.states[id].clone();
-        let is_homeless = state.part == self.certificate.parts.len();
-        if !self.certificate.theorem.has_restarts || !state.is_up || is_homeless {
-            return Ok(());
+    /// Plans each job again whose stocks have grown since, and forgets its outcome.
+    fn plan_stale_jobs(&mut self) {
+        let is_stale = |outcome: &Outcome| {
+            outcome.stocks.iter().any(|(stock, size)| self.stocks[stock].len() != *size)
+        };
+        for (_, known) in self.outcomes.values_mut().flatten() {
+            known.retain(|_, outcome| !is_stale(outcome));
         }
 
-        let path = Path::before(&state);
-        for has_input in BTreeSet::from([false, state.has_input]) {
-            let flags = State { has_input, ..flags_of(&state) };
-            let outcome = self.crashed(&flags, contents_of(&state));
-            self.add_rule(id, None, &path, outcome)?;
-            self.rules.count += 1;
+        for (state, trigger, _) in self.takers.extract_if(.., |(.., outcome)| is_stale(outcome)) {
+            let moves = &self.rules.moves.items;
+            self.rules.arrows[state].retain(|arrow| moves[arrow.step].trigger != trigger);
+            self.jobs.push((state, trigger));
         }
-        Ok(())
     }
 
-    /// Adds the rules of one event on one state.
-    fn run(&mut self, job: Job) -> Result<(), String> {
-        let state = self.rules.states[job.state].clone();
-        let mut contents = contents_of(&state);
-        if let Start::Timer(timer) = job.start {
-            contents.remove(&timer);
-        }
-        let step = Step { job, state, contents };
+    /// Returns the contents of a state that are among the `read` variables, or have voters.
+    fn relevant(&self, state: &State, read: &BTreeSet<usize>) -> Vec<(usize, usize)> {
+        let is_relevant = |(variable, shape): &(usize, usize)| {
+            read.contains(variable) || !self.rules.shapes.items[*shape].sizes.is_empty()
+        };
+        state.contents.iter().copied().filter(is_relevant).collect()
+    }
 
-        let mut count = 0;
-        for (path, reply) in self.paths(&step)? {
-            if let Reply::Done(effects) = &*reply {
-                count += self.add_effects(&step, &path, effects)?;
-            } else if !step.is_boot() || step.state.part == MAIN {
-                let (flags, contents) = (flags_of(&step.state), contents_of(&step.state));
-                let outcome = Outcome::silent(Ending::Failure, flags, contents);
-                self.add_rule(job.state, Some(job.start), &path, outcome)?;
-                count += 1;
+    fn outcome(&mut self, state: &State, trigger: Trigger) -> Result<Rc<Outcome>, String> {
+        let mut groups = self.outcomes.get(&(state.part, trigger)).into_iter().flatten();
+        if let Some(outcome) =
+            groups.find_map(|(read, known)| known.get(&self.relevant(state, read)))
+        {
+            return Ok(Rc::clone(outcome));
+        }
+
+        let outcome = Rc::new(Run::outcome(self, state, trigger)?);
+        let contents = self.relevant(state, &outcome.read);
+        let groups = self.outcomes.entry((state.part, trigger)).or_default();
+        match groups.iter_mut().find(|(read, _)| *read == outcome.read) {
+            Some((_, known)) => drop(known.insert(contents, Rc::clone(&outcome))),
+            None => groups.push((
+                outcome.read.clone(),
+                [(contents, Rc::clone(&outcome))].into_iter().collect(),
+            )),
+        }
+        Ok(outcome)
+    }
+
+    /// Adds the arrows of one trigger in one state.
+    fn run(&mut self, from: usize, trigger: Trigger) -> Result<(), String> {
+        let mut before = self.rules.state(from).clone();
+        if let Trigger::Timer(timer) = trigger {
+            before.set(timer, None);
+        }
+
+        let outcome = self.outcome(&before, trigger)?;
+        for &step in &outcome.moves {
+            let is_quiet = self.rules.moves.items[step].is_quiet();
+            for after in self.results(&before, step) {
+                let to =
+                    if after == *self.rules.state(from) { from } else { self.add_state(after)? };
+                self.rules.arrows[from].push(Arrow { step, to, is_idle: is_quiet && to == from });
             }
         }
-        self.rule_counts.insert(job, count);
+        if !outcome.stocks.is_empty() {
+            self.takers.push((from, trigger, outcome));
+        }
         Ok(())
     }
 
-    /// Adds the rule of a complete step, and those of the crashes within it. Returns their number.
-    fn add_effects(
-        &mut self,
-        step: &Step,
-        path: &Path,
-        effects: &Effects,
-    ) -> Result<usize, String> {
-        let (mut sends, mut votes, mut decisions) = (Vec::new(), Vec::new(), Vec::new());
-        if !step.is_boot() || step.state.part == MAIN {
-            for (audience, message) in &effects.sends {
-                if *audience == Audience::Sender && path.message.is_none() {
-                    return Err("a step without a message replies".into());
+    /// Returns the states after a move.
+    fn results(&self, before: &State, step: usize) -> Vec<State> {
+        let step = &self.rules.moves.items[step];
+        let mut after = before.clone();
+        for &(variable, content) in &step.writes {
+            after.set(variable, content);
+        }
+
+        match step.ending {
+            Ending::Failure => vec![after],
+            Ending::Complete => {
+                after.has_input |= matches!(step.trigger, Trigger::Input(_));
+                after.has_decided |= !step.decisions.is_empty();
+                vec![State { is_up: true, ..after }]
+            }
+            // An input that the crash has cut short is given again, and that may be any.
+            Ending::CutShort => {
+                let variables = &self.handlers.variables;
+                after.contents.retain(|(variable, _)| variables[*variable].kind.survives_crash());
+                let down = State { is_up: false, has_decided: false, ..after };
+                let without_input =
+                    down.has_input.then(|| State { has_input: false, ..down.clone() });
+                [down].into_iter().chain(without_input).collect()
+            }
+        }
+    }
+
+    /// Finds out which entries may be at most as high as each that some move picks.
+    fn compare_entries(&mut self) -> Result<(), String> {
+        let mut picks = BTreeSet::new();
+        for (_, used) in self.rules.moves.items.iter().flat_map(|step| &step.log.uses) {
+            if let Use::Picks { entry, order, .. } = *used {
+                picks.insert((order, entry));
+            }
+        }
+
+        let entries = &self.rules.entries.items;
+        for (order, high) in picks {
+            let (family, highest) = &entries[high];
+            let first = Path::new(Event::Boot, Some(highest), &[]);
+            for low in (0..entries.len()).filter(|low| entries[*low].0 == *family) {
+                for path in first.given(&entries[low].1, &[]) {
+                    let (Event::Message(high_datum), mut answers) = path.ranked() else {
+                        unreachable!("it has begun so")
+                    };
+                    let Some(Answer::Content(low_datum)) = answers.pop() else {
+                        unreachable!("it was given")
+                    };
+                    if self.handlers.is_at_most(order, low_datum, high_datum)? {
+                        self.rules.at_most.insert((order, low, high));
+                    }
                 }
-                let message = path.datum(message)?;
-                self.add_message(&message)?;
-                sends.push((*audience, message));
             }
-            for &(ballot, value) in &effects.votes {
-                votes.push((path.ballot(ballot)?, value));
-            }
-            decisions.clone_from(&effects.decisions);
-        }
-
-        if !decisions.is_empty() {
-            step.require_main("decides")?;
-        }
-        if decisions.iter().any(|value| *value >= self.rules.value_count) {
-            return Err("a step decides a value that cannot be proposed".into());
-        }
-        if votes.iter().any(|(ballot, _)| *ballot == 0) {
-            self.rules.has_vote_without_ballot = true;
-        }
-
-        let Job { state: id, start } = step.job;
-        let mut flags = flags_of(&step.state);
-        flags.is_up = true;
-        flags.has_input |= matches!(start, Start::Input(_));
-        flags.has_decided |= !decisions.is_empty();
-        let contents = self.written(step, path, &effects.writes)?;
-        let silent = Outcome::silent(Ending::Complete, flags, contents);
-        let outcome = Outcome { sends: &sends, decisions: &decisions, votes: &votes, ..silent };
-        self.add_rule(id, Some(start), path, outcome)?;
-
-        // Without restarts, nobody can tell such a crash from one after a step whose messages are
-        // lost.
-        if !self.certificate.theorem.has_restarts {
-            return Ok(1);
-        }
-        for writes in &effects.partial_writes {
-            let contents = self.written(step, path, writes)?;
-            for has_input in BTreeSet::from([false, step.state.has_input]) {
-                let flags = State { has_input, ..flags_of(&step.state) };
-                let outcome = Outcome { votes: &votes, ..self.crashed(&flags, contents.clone()) };
-                self.add_rule(id, Some(start), path, outcome)?;
-            }
-        }
-        Ok(1 + effects.partial_writes.len())
-    }
-
-    /// Adds the state after a step, and one move for each place of c. A crash has no `start`.
-    fn add_rule(
-        &mut self,
-        from: usize,
-        start: Option<Start>,
-        path: &Path,
-        outcome: Outcome<'_>,
-    ) -> Result<(), String> {
-        let Outcome { ending, flags, contents, sends, decisions, votes } = outcome;
-        let (state, ballots_after, kept) = self.normalised(flags, contents, &path.sets);
-
-        // A handler that fails may have changed the size of a set, but nothing follows it.
-        let to = if ending == Ending::Failure { from } else { self.add_state(state)? };
-
-        let log = VoterLog { set_count: path.sets.len(), uses: path.uses.clone(), kept };
-        let has_no_effect = ending == Ending::Complete
-            && log.is_idle()
-            && path.drawn.is_none()
-            && sends.is_empty()
-            && decisions.is_empty()
-            && votes.is_empty();
-        let log = *self.log_ids.entry(log).or_insert_with_key(|log| {
-            self.rules.logs.push(log.clone());
-            self.rules.logs.len() - 1
-        });
-
-        let ballots_before = ballots_of(&self.rules.states[from]);
-        for c in places(&path.ballots, 0) {
-            let locate = |datum: &Datum| Located::new(datum.pattern, &datum.ballots, c);
-            let from = Located::new(from as u32, &ballots_before, c);
-            let to = Located::new(to as u32, &ballots_after, c);
-            let trigger = match (start, &path.message) {
-                (_, Some(message)) => Trigger::Message(locate(message)),
-                (Some(Start::Boot), _) => Trigger::Boot,
-                (Some(Start::Input(value)), _) => Trigger::Input(value),
-                (Some(Start::Timer(_)), _) => Trigger::Timer,
-                _ => Trigger::Crash,
-            };
-            self.rules.moves.entry(from).or_default().insert(Move {
-                trigger,
-                ending,
-                to,
-                reads: path
-                    .reads
-                    .iter()
-                    .map(|(index, content)| (*index, locate(content)))
-                    .collect(),
-                sends: sends.iter().map(|(audience, sent)| (*audience, locate(sent))).collect(),
-                draw: path.drawn.map(|(_, ballot)| ballot.cmp(&c)),
-                decisions: decisions.to_vec(),
-                votes: votes.iter().map(|(ballot, value)| (ballot.cmp(&c), *value)).collect(),
-                log,
-                is_idle: has_no_effect && from == to,
-            });
         }
         Ok(())
-    }
-
-    /// Numbers the ballots and the sets of a state afresh. Also returns what they were in the step.
-    fn normalised(
-        &self,
-        mut state: State,
-        mut contents: BTreeMap<usize, Datum>,
-        sets: &[Set],
-    ) -> (State, Vec<u64>, Vec<usize>) {
-        let variables = &self.handlers.variables;
-        contents.retain(|index, content| *content != initial_content(&variables[*index]));
-
-        let mut ballots: Vec<u64> =
-            contents.values().flat_map(|content| &content.ballots).copied().collect();
-        ballots.sort_unstable();
-        ballots.dedup();
-
-        let mut kept = Vec::new();
-        for content in contents.values_mut() {
-            for ballot in &mut content.ballots {
-                *ballot = rank(&ballots, *ballot);
-            }
-            for set in &mut content.voters {
-                state.sizes.push(sets[usize::from(*set)].size);
-                kept.push(usize::from(*set));
-                *set = (kept.len() - 1) as u8;
-            }
-        }
-
-        state.ballot_count = ballots.len() as u8;
-        state.contents = contents;
-        (state, ballots, kept)
     }
 }

@@ -1,14 +1,14 @@
-//! Checks a proof by a marked quorum (decision 0079). It shares no logic with the prover.
+//! Checks a proof by marked quorums (decision 0079). It shares no logic with the prover.
 //!
 //! Only the facts about thresholds are taken from the certificate as true, once the solver's
 //! verifier has accepted them. The division into parts and the decisive rules are hints, which are
 //! sound whatever they are. The lists only bound the search.
 
-mod builder;
 mod calm;
 mod closure;
 mod handlers;
 mod lists;
+mod moves;
 mod rules;
 mod safety;
 mod step;
@@ -17,7 +17,7 @@ mod voters;
 
 use quorate_threshold::ThresholdFact;
 use quorate_threshold::theorem::FaultKind;
-use quorate_threshold::voting::machine::Machine;
+use quorate_threshold::voting::machine::{Claim, Machine};
 
 use super::certificate::{
     AGREEMENT, Certificate, NO_FAILURE, ONE_VALUE_CHOSEN, TERMINATION, VALIDITY,
@@ -36,20 +36,29 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
 
     let others = [ONE_VALUE_CHOSEN, TERMINATION];
     let known = [&AGREEMENT[..], &VALIDITY, &NO_FAILURE, &others].concat();
+    let own = machine.own_requirements();
+
+    // A requirement of the protocol's own may have the name of a standard one, and then replaces it.
+    let (mut standard, mut leaderships) = (Vec::new(), Vec::new());
     for name in &theorem.requirements {
-        if !known.contains(&name.as_str()) {
-            return Err(format!("{name} does not follow from a marked quorum"));
+        match (0..).zip(&own).find(|(_, own)| own.name == *name) {
+            Some((index, own)) if own.claim == Claim::OneLeader => leaderships.push(index),
+            Some(_) => standard.push(AGREEMENT[0]),
+            None if known.contains(&name.as_str()) => standard.push(name),
+            None => return Err(format!("{name} does not follow from a marked quorum")),
         }
     }
-    let claims = |names: &[&str]| theorem.requirements.iter().any(|name| names.contains(&&**name));
+    let claims = |names: &[&str]| standard.iter().any(|name| names.contains(name));
 
     let facts = checked_facts(certificate)?;
     let rules = lists::build(certificate, machine, facts)?;
 
     // No rule follows a failure, so any requirement would hold vacuously after one.
-    let forbidden = safety::Forbidden { disagreement: claims(&AGREEMENT), failure: true };
-    safety::check_decisions(&rules, &certificate.decisive, forbidden)?;
+    safety::check_decisions(&rules, &certificate.decisive, claims(&AGREEMENT))?;
 
+    for leadership in leaderships {
+        safety::check_one_leader(&rules, leadership)?;
+    }
     if claims(&VALIDITY) {
         safety::check_validity(&rules)?;
     }
@@ -59,7 +68,7 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     if claims(&[TERMINATION]) {
         termination::check(&rules)?;
     }
-    Ok(rules.count)
+    Ok(rules.arrows.iter().map(Vec::len).sum())
 }
 
 /// Returns the facts of a certificate, if each is proved for the sizes of the theorem.

@@ -1,32 +1,80 @@
-//! The rules of a machine, which are all that the proofs of the requirements look at.
-//!
-//! Each rule is kept once for each place that the ballot c can have among its ballots. Such a
-//! *move* forgets how the other ballots of its state, messages and foreign values were interleaved.
+//! The moves of a machine, which are all that the proofs of the requirements look at.
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
+use std::hash::Hash;
 
-use quorate_threshold::voting::machine::{Audience, Datum, Pattern, Variable, VariableKind};
+use quorate_threshold::voting::machine::{Audience, Datum, Pattern, Variable};
 use quorate_threshold::{Threshold, ThresholdFact};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::voters::{Size, VoterLog};
+use crate::marked::Few;
 
 /// The index of the main part.
 pub(super) const MAIN: usize = 0;
 
-/// A state of one part, up to the order of its ballots.
+/// A message, an entry or the content of a variable, of whose ballots only their order among each
+/// other and relative to c is known.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub(super) struct Shape {
+    pub(super) pattern: Pattern,
+    /// How each ballot compares with c, from the lowest on.
+    pub(super) ballots: Few<Ordering>,
+    pub(super) names: Few<bool>,
+    pub(super) sizes: Few<Size>,
+}
+
+impl Shape {
+    /// Returns the shape of a datum without voters, given the number of c.
+    pub(super) fn of(datum: &Datum, c: u64) -> Self {
+        Self {
+            pattern: datum.pattern,
+            ballots: datum.ballots.iter().map(|ballot| ballot.cmp(&c)).collect(),
+            names: Few::from_slice(&datum.names),
+            sizes: Few::new(),
+        }
+    }
+
+    /// Compares the highest ballot with c. The result is `Less` if there is no ballot.
+    pub(super) fn highest(&self) -> Ordering {
+        self.ballots.last().copied().unwrap_or(Ordering::Less)
+    }
+}
+
+/// Gives each distinct item an index.
+pub(super) struct Table<T> {
+    pub(super) items: Vec<T>,
+    indices: FxHashMap<T, usize>,
+}
+
+impl<T> Default for Table<T> {
+    fn default() -> Self {
+        Self { items: Vec::new(), indices: FxHashMap::default() }
+    }
+}
+
+impl<T: Clone + Eq + Hash> Table<T> {
+    /// Returns the index of an item, and whether it is new.
+    pub(super) fn insert(&mut self, item: T) -> (usize, bool) {
+        let count = self.items.len();
+        let index = *self.indices.entry(item).or_insert_with_key(|item| {
+            self.items.push(item.clone());
+            count
+        });
+        (index, index == count)
+    }
+}
+
+/// A state of one part.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct State {
     pub(super) part: usize,
     pub(super) is_up: bool,
     pub(super) has_input: bool,
     pub(super) has_decided: bool,
-    /// The variables that do not have their initial content. Their ballots are numbered from 1, and
-    /// their voters are indices into `sizes`.
-    pub(super) contents: BTreeMap<usize, Datum>,
-    pub(super) sizes: Vec<Size>,
-    pub(super) ballot_count: u8,
+    /// The variables that do not have their initial content, in ascending order, each with the index
+    /// of its shape. The sets of voters are numbered in that order.
+    pub(super) contents: Vec<(usize, usize)>,
 }
 
 impl State {
@@ -35,51 +83,26 @@ impl State {
         self.is_up && self.has_input && !self.has_decided
     }
 
-    /// Returns the content of a variable of this part, if a step of another part can read it now.
-    pub(super) fn offer(&self, index: usize, variable: &Variable) -> Option<Datum> {
-        if !self.is_up && variable.kind != VariableKind::Durable {
-            return None;
+    pub(super) fn get(&self, variable: usize) -> Option<usize> {
+        self.contents.iter().find(|(known, _)| *known == variable).map(|(_, shape)| *shape)
+    }
+
+    pub(super) fn set(&mut self, variable: usize, content: Option<usize>) {
+        self.contents.retain(|(known, _)| *known != variable);
+        if let Some(shape) = content {
+            let index = self.contents.partition_point(|(known, _)| *known < variable);
+            self.contents.insert(index, (variable, shape));
         }
-        Some(self.contents.get(&index).cloned().unwrap_or_else(|| initial_content(variable)))
     }
 }
 
-/// Returns the content of a variable before the first boot.
-pub(super) fn initial_content(variable: &Variable) -> Datum {
-    Datum { pattern: variable.initial, ..Datum::default() }
-}
-
-/// A state, a message or the content of a variable, with the place of c among its ballots.
+/// What causes a move. A message is given by its index.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) struct Located {
-    /// The index of the state, or else the pattern.
-    pub(super) id: u32,
-    pub(super) ballot_count: u8,
-    /// Twice the number of ballots below c, and one more if c is among the ballots.
-    pub(super) place: u8,
-}
-
-impl Located {
-    /// Locates c among distinct ballots.
-    pub(super) fn new(id: u32, ballots: &[u64], c: u64) -> Self {
-        let below = ballots.iter().filter(|ballot| **ballot < c).count() as u8;
-        let place = 2 * below + u8::from(ballots.contains(&c));
-        Self { id, ballot_count: ballots.len() as u8, place }
-    }
-
-    /// Compares the highest ballot with c. The result is `Less` if there is no ballot.
-    pub(super) fn highest(self) -> Ordering {
-        (2 * self.ballot_count).cmp(&(self.place + 1))
-    }
-}
-
-/// What causes a move.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Trigger {
     Boot,
     Input(u8),
-    Timer,
-    Message(Located),
+    Timer(usize),
+    Message(usize),
     Crash,
 }
 
@@ -87,35 +110,39 @@ pub(super) enum Trigger {
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Ending {
     Complete,
-    /// The process crashes between two records.
+    /// The process crashes, perhaps between two records.
     CutShort,
-    /// The handler fails. The move keeps its state, and nothing follows it.
+    /// The handler fails. Nothing follows the move.
     Failure,
 }
 
-/// A rule with a place for c.
+/// What a step needs and does, whatever the rest of its state is.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub(super) struct Move {
     pub(super) trigger: Trigger,
     pub(super) ending: Ending,
-    pub(super) to: Located,
-    /// The variables of other parts that are read, each with its content.
-    pub(super) reads: Vec<(usize, Located)>,
-    pub(super) sends: Vec<(Audience, Located)>,
-    /// How the new ballot compares with c, if one is drawn.
+    /// The variables of other parts that are read, and those of this part that are written. `None`
+    /// stands for the initial content.
+    pub(super) reads: Vec<(usize, Option<usize>)>,
+    pub(super) writes: Few<(usize, Option<usize>)>,
+    /// Whether the process must be the owner or not, and the same of the sender.
+    pub(super) needs_owner: [Option<bool>; 2],
+    /// How the new ballot compares with c, if one is drawn, and how the highest of the step does.
     pub(super) draw: Option<Ordering>,
-    pub(super) decisions: Vec<u8>,
+    pub(super) highest: Ordering,
+    pub(super) log: VoterLog,
+
+    pub(super) sends: Vec<(Audience, usize)>,
+    pub(super) decisions: Few<u8>,
     /// How the ballot of each reported vote compares with c, and its value.
     pub(super) votes: Vec<(Ordering, u8)>,
-    /// The index of its [`VoterLog`].
-    pub(super) log: usize,
-    /// True if the move changes nothing and has no effect, except that it consumes its message.
-    pub(super) is_idle: bool,
+    /// The same for each term that is led, and its leadership. `None` is the default ballot.
+    pub(super) leads: Vec<(Option<Ordering>, u8)>,
 }
 
 impl Move {
     /// Returns the message that is handled.
-    pub(super) fn message(&self) -> Option<Located> {
+    pub(super) fn message(&self) -> Option<usize> {
         match self.trigger {
             Trigger::Message(message) => Some(message),
             _ => None,
@@ -125,14 +152,37 @@ impl Move {
     /// Returns true if the move can happen in a turn, where nothing crashes or fails.
     pub(super) fn is_in_turn(&self) -> bool {
         self.ending == Ending::Complete
-            && matches!(self.trigger, Trigger::Timer | Trigger::Message(_))
+            && matches!(self.trigger, Trigger::Timer(_) | Trigger::Message(_))
+    }
+
+    /// Returns true if the move has no effect beside its writes.
+    pub(super) fn is_quiet(&self) -> bool {
+        let has_output =
+            !(self.decisions.is_empty() && self.votes.is_empty() && self.leads.is_empty());
+        let is_complete = self.ending == Ending::Complete;
+        is_complete
+            && !has_output
+            && self.sends.is_empty()
+            && self.draw.is_none()
+            && self.log.is_idle()
     }
 }
 
-/// What is known of a message pattern.
-pub(super) struct MessageKind {
-    pub(super) text: String,
-    pub(super) ballot_count: usize,
+/// A move in one state.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Arrow {
+    /// The index of the move.
+    pub(super) step: usize,
+    pub(super) to: usize,
+    /// True if it changes nothing and has no effect, except that it consumes its message.
+    pub(super) is_idle: bool,
+}
+
+/// A message that is sent.
+pub(super) struct Message {
+    pub(super) shape: Shape,
+    /// Its text whatever the marks are, as in the certificate.
+    pub(super) form: String,
     pub(super) home: usize,
 }
 
@@ -177,63 +227,54 @@ impl Arithmetic {
 pub(super) struct Rules {
     /// The first state of each part has the index of its part. The last part is not one of the
     /// certificate: it has no variables, is always up, and is home to the messages without a home.
-    pub(super) states: Vec<State>,
+    pub(super) states: Table<State>,
     pub(super) part_count: usize,
-    pub(super) messages: BTreeMap<Pattern, MessageKind>,
-    pub(super) moves: FxHashMap<Located, FxHashSet<Move>>,
-    pub(super) logs: Vec<VoterLog>,
+    pub(super) shapes: Table<Shape>,
+    pub(super) messages: Vec<Message>,
+    pub(super) moves: Table<Move>,
+    /// The arrows from each state.
+    pub(super) arrows: Vec<Vec<Arrow>>,
+    /// The entries of all dicts.
+    pub(super) entries: Table<(u32, Shape)>,
+    /// Each order with two entries, if a dict may have the first although the second is its highest.
+    pub(super) at_most: FxHashSet<(u32, usize, usize)>,
+
     pub(super) variables: Vec<Variable>,
     /// The variables that steps of other parts read, each with its own part.
     pub(super) shared: Vec<(usize, usize)>,
     pub(super) arithmetic: Arithmetic,
     pub(super) value_count: u8,
-    /// True if some rule reports a vote in the default ballot, which c never is.
+    pub(super) has_epochs: bool,
+    /// True if some move reports a vote in the default ballot, which c never is.
     pub(super) has_vote_without_ballot: bool,
-    /// The number of rules, before they are located.
-    pub(super) count: usize,
 }
 
 impl Rules {
-    /// Returns the state without the place of c.
-    pub(super) fn state(&self, state: Located) -> &State {
-        &self.states[state.id as usize]
+    pub(super) fn state(&self, state: usize) -> &State {
+        &self.states.items[state]
     }
 
-    /// Returns the state of a part before the first boot.
-    pub(super) fn first_state(part: usize) -> Located {
-        Located { id: part as u32, ballot_count: 0, place: 0 }
+    pub(super) fn step(&self, arrow: Arrow) -> &Move {
+        &self.moves.items[arrow.step]
     }
 
-    /// Returns the home of a message.
-    pub(super) fn home(&self, message: Located) -> usize {
-        self.messages[&message.id].home
+    /// Returns the arrows from a state, each with its move.
+    pub(super) fn moves_from(&self, state: usize) -> impl Iterator<Item = (Arrow, &Move)> {
+        self.arrows[state].iter().map(|arrow| (*arrow, self.step(*arrow)))
     }
 
-    /// Returns the moves from a state.
-    pub(super) fn moves_from(&self, state: Located) -> impl Iterator<Item = &Move> {
-        self.moves.get(&state).into_iter().flatten()
+    /// Returns the shapes of the variables of a state that do not have their initial content.
+    fn shapes_of(&self, state: usize) -> impl Iterator<Item = &Shape> {
+        self.state(state).contents.iter().map(|(_, shape)| &self.shapes.items[*shape])
     }
 
-    /// Returns every move, with the state before it.
-    pub(super) fn all_moves(&self) -> impl Iterator<Item = (Located, &Move)> {
-        self.moves.iter().flat_map(|(from, moves)| moves.iter().map(|step| (*from, step)))
+    /// Returns what is known of the size of each set of voters of a state.
+    pub(super) fn sizes(&self, state: usize) -> Vec<Size> {
+        self.shapes_of(state).flat_map(|shape| &shape.sizes).copied().collect()
     }
 
-    /// Returns the contents that steps of other parts can read in a state.
-    pub(super) fn offers(&self, located: Located) -> Vec<(usize, Located)> {
-        let state = self.state(located);
-        let mut offers = Vec::new();
-        for &(variable, part) in &self.shared {
-            if part != state.part {
-                continue;
-            }
-            if let Some(content) = state.offer(variable, &self.variables[variable]) {
-                // If the ballot of rank r is called 2r, then c is one more than its place.
-                let doubled: Vec<u64> = content.ballots.iter().map(|rank| 2 * rank).collect();
-                let c = u64::from(located.place) + 1;
-                offers.push((variable, Located::new(content.pattern, &doubled, c)));
-            }
-        }
-        offers
+    /// Returns true if every ballot of a state is below c.
+    pub(super) fn is_early(&self, state: usize) -> bool {
+        self.shapes_of(state).all(|shape| shape.highest().is_lt())
     }
 }

@@ -1,141 +1,106 @@
-//! Agreement, validity, one chosen value, and that no handler fails. The numbers of the steps are
-//! those of the section "Agreement" in decision 0079.
+//! The section "Safety" of decision 0079, and that no handler fails.
 
 use std::cmp::Ordering;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_threshold::Threshold;
-use quorate_threshold::voting::machine::Pattern;
+use quorate_threshold::voting::machine::Party;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::closure::{Kind, Node, explore};
-use super::rules::{Ending, Located, Move, Rules, Trigger};
+use super::closure::{Action, Assumptions, Duty, Marked, explore};
+use super::rules::{Ending, MAIN, Move, Rules, Trigger};
 use super::voters::Use;
 
-const OWNER: Kind = Kind { is_owner: true, is_marked: false };
-const NOT_OWNER: Kind = Kind { is_owner: false, is_marked: false };
+/// Says why some moves must not all happen in one run.
+type Check<'a> = &'a dyn Fn(&[&Move]) -> Result<(), String>;
 
-/// What the theorem says that no run has.
-#[derive(Clone, Copy)]
-pub(super) struct Forbidden {
-    pub(super) disagreement: bool,
-    pub(super) failure: bool,
+/// An action, with the index of a use in which a set reaches a threshold.
+type Reaching = (Action, usize);
+
+/// Returns the assumptions of an open world. With `is_owned`, only the owner draws c.
+fn unmarked<'a>(is_owned: bool, excludes: &'a dyn Fn(&Move, bool) -> bool) -> Assumptions<'a> {
+    Assumptions { has_owner: true, is_owned, excludes, quorums: [None; 2], duty_of_owner: None }
 }
 
-/// Something that a process is known to do at some time in the run.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Deed<'a> {
-    Send(Located),
-    /// It sends a message of one of these patterns, whose highest ballot is c.
-    SendEvidence(&'a BTreeSet<Pattern>),
-    /// It reports a vote for this value in c.
-    Vote(u8),
+/// Returns the moves that can happen under some assumptions.
+fn moves<'r>(rules: &'r Rules, assumed: Assumptions<'_>) -> Vec<&'r Move> {
+    let mut can_happen = vec![false; rules.moves.items.len()];
+    explore(rules, assumed, |action| can_happen[action.arrow.step] = true);
+    rules.moves.items.iter().zip(can_happen).filter_map(|(step, can)| can.then_some(step)).collect()
 }
 
-impl Deed<'_> {
-    fn is_done_by(self, step: &Move) -> bool {
-        match self {
-            Self::Send(message) => step.sends.iter().any(|(_, sent)| *sent == message),
-            Self::SendEvidence(patterns) => {
-                step.sends.iter().any(|(_, sent)| is_evidence(*sent, patterns))
-            }
-            Self::Vote(value) => step.votes.contains(&(Ordering::Equal, value)),
-        }
-    }
+/// Returns the moves of the early world without some.
+fn early_moves(rules: &Rules, excludes: impl Fn(&Move) -> bool) -> Vec<&Move> {
+    moves(rules, Assumptions { has_owner: false, ..unmarked(false, &|step, _| excludes(step)) })
 }
 
-fn is_evidence(message: Located, patterns: &BTreeSet<Pattern>) -> bool {
-    message.highest().is_eq() && patterns.contains(&message.id)
-}
-
-/// For which message the members of a set of voters were counted.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
-enum Counted {
-    #[default]
-    Nobody,
-    /// All were counted for evidence.
-    ForEvidence,
-    Otherwise,
-}
-
-/// The closure of step 2.
-struct OpenWorld<'a> {
-    rules: &'a Rules,
-    /// The patterns of the decisive rules, or `None` if no step counts as decisive.
-    patterns: Option<&'a BTreeSet<Pattern>>,
-    /// Each move that can happen, with whether the owner makes it and the state before it.
-    moves: Vec<(bool, Located, &'a Move)>,
-    /// The threshold of each decisive step in c.
-    thresholds: BTreeSet<usize>,
-}
-
-/// A deed, with the states from which a process can still do it.
-struct Duty<'a> {
-    deed: Deed<'a>,
-    part: usize,
-    /// Each of those states, with whether it is the owner's.
-    hopeful: FxHashSet<(bool, Located)>,
-}
-
-/// What the world of a case records of a state.
-#[derive(Clone, PartialEq, Eq, Hash, Default)]
-struct Marks {
-    has_marked_member: Vec<bool>,
-    /// Whether the duty of a marked process, and that of the owner, is done in this part.
-    is_done: [bool; 2],
-}
-
-/// Checks agreement, or that no handler fails, or both. `decisive` is that of the certificate.
+/// Checks that no handler fails, and with `forbids_disagreement` also agreement. `decisive` is that
+/// of the certificate.
 pub(super) fn check_decisions(
     rules: &Rules,
     decisive: &[(String, Threshold)],
-    mut forbidden: Forbidden,
+    forbids_disagreement: bool,
 ) -> Result<(), String> {
-    forbidden.failure &= rules.all_moves().any(|(_, step)| step.ending == Ending::Failure);
-    if !forbidden.disagreement && !forbidden.failure {
+    let has_failure = rules.moves.items.iter().any(|step| step.ending == Ending::Failure);
+    if !forbids_disagreement && !has_failure {
         return Ok(());
     }
 
-    // Step 1. The owner can do all that the others can, so with it alone c has no meaning.
-    explore(rules, &[OWNER], |_, step, _| {
-        if rules.logs[step.log].is_decisive() {
-            return Ok(None);
-        }
-        if forbidden.disagreement && !step.decisions.is_empty() {
-            return Err("a value can be decided without a decisive step".into());
-        }
-        if forbidden.failure && step.ending == Ending::Failure {
+    // For each message, the thresholds that make a step on it decisive.
+    let thresholds = &rules.arithmetic.thresholds;
+    let mut deciding = Vec::new();
+    for message in &rules.messages {
+        let is_listed =
+            |index: &usize| decisive.contains(&(message.form.clone(), thresholds[*index].clone()));
+        let candidates = (0..thresholds.len()).filter(|_| !message.shape.ballots.is_empty());
+        deciding.push(Vec::from_iter(candidates.filter(is_listed)));
+    }
+    let decisive_use = |step: &Move| {
+        let message = step.message()?;
+        let is_decisive = |(_, used): &(usize, Use)| matches!(used, Use::Reaches { threshold } if deciding[message].contains(threshold));
+        let index = step.log.uses.iter().position(is_decisive)?;
+        Some((index, rules.messages[message].shape.highest()))
+    };
+    let ballot = |step: &Move| decisive_use(step).map(|(_, ballot)| ballot);
+
+    // Lemma 7.
+    for step in early_moves(rules, |step| ballot(step).is_some()) {
+        if step.ending == Ending::Failure {
             return Err("a handler can fail without a decisive step".into());
         }
-        Ok(Some(()))
-    })?;
-
-    // Steps 2 to 6.
-    let mut patterns = BTreeSet::new();
-    for (pattern, message) in &rules.messages {
-        if decisive.iter().any(|(text, _)| *text == message.text) {
-            patterns.insert(*pattern);
+        if forbids_disagreement && !step.decisions.is_empty() {
+            return Err("a value can be decided without a decisive step".into());
         }
     }
-    let evidence = Deed::SendEvidence(&patterns);
 
-    let open = OpenWorld::new(rules, Some(&patterns))?;
-    for &threshold in &open.thresholds {
-        let quorum = &rules.arithmetic.thresholds[threshold];
-
-        for request in open.requests(evidence) {
-            let mut decided = BTreeSet::new();
-            open.explore_case(evidence, quorum, request, |step| {
-                decided.extend(step.decisions.iter().copied());
-                if forbidden.disagreement && decided.len() > 1 {
-                    return Err(format!("two values can be decided after a quorum of {quorum}"));
-                }
-                if forbidden.failure && step.ending == Ending::Failure {
-                    return Err(format!("a handler can fail after a quorum of {quorum}"));
-                }
-                Ok(())
-            })?;
+    let check = |moves: &[&Move]| {
+        let decided = BTreeSet::from_iter(moves.iter().flat_map(|step| &step.decisions));
+        if forbids_disagreement && decided.len() > 1 {
+            return Err("two values can be decided".into());
         }
+        if moves.iter().any(|step| step.ending == Ending::Failure) {
+            return Err("a handler can fail after a decisive step".into());
+        }
+        Ok(())
+    };
+
+    let is_too_low = |step: &Move, _| ballot(step) == Some(Ordering::Less);
+    let open = OpenWorld::new(rules, unmarked(!rules.has_epochs, &is_too_low));
+    let mut by_threshold = BTreeMap::<usize, Vec<Reaching>>::new();
+    for &action in &open.actions {
+        if let Some((index, Ordering::Equal)) = decisive_use(open.step(action)) {
+            by_threshold
+                .entry(open.threshold_of((action, index)))
+                .or_default()
+                .push((action, index));
+        }
+    }
+
+    for (threshold, tests) in by_threshold {
+        let (deeds, answers) = open.deeds(tests).unzip();
+        let quorum = open.marked(&thresholds[threshold], deeds);
+        let is_in_c = |step: &Move| ballot(step) == Some(Ordering::Equal);
+        open.check_cases(&quorum, &answers.unwrap_or_default(), &is_in_c, &check)?;
     }
     Ok(())
 }
@@ -143,15 +108,10 @@ pub(super) fn check_decisions(
 /// Checks that no value is decided unless it is proposed.
 pub(super) fn check_validity(rules: &Rules) -> Result<(), String> {
     for value in 0..rules.value_count {
-        explore(rules, &[OWNER], |_, step, _| {
-            if step.trigger == Trigger::Input(value) {
-                return Ok(None);
-            }
-            if step.decisions.contains(&value) {
-                return Err(format!("the value {value} can be decided without being proposed"));
-            }
-            Ok(Some(()))
-        })?;
+        let moves = early_moves(rules, |step| step.trigger == Trigger::Input(value));
+        if moves.iter().any(|step| step.decisions.contains(&value)) {
+            return Err(format!("the value {value} can be decided without being proposed"));
+        }
     }
     Ok(())
 }
@@ -162,180 +122,227 @@ pub(super) fn check_one_value_chosen(rules: &Rules) -> Result<(), String> {
         return Err("a vote can be reported for the default ballot".into());
     }
 
-    let open = OpenWorld::new(rules, None)?;
-    let votes = open.moves.iter().flat_map(|(_, _, step)| &step.votes);
-    let values: BTreeSet<u8> = votes.filter(|vote| vote.0.is_eq()).map(|vote| vote.1).collect();
+    let open = OpenWorld::new(rules, unmarked(!rules.has_epochs, &|_, _| false));
+    for chosen in 0..rules.value_count {
+        let check = |moves: &[&Move]| {
+            let mut votes = moves.iter().flat_map(|step| &step.votes);
+            if votes.any(|&(ballot, value)| ballot.is_ge() && value != chosen) {
+                return Err(format!("another value can get a vote once {chosen} is chosen"));
+            }
+            Ok(())
+        };
 
-    for chosen in values {
-        for request in open.requests(Deed::Vote(chosen)) {
-            open.explore_case(Deed::Vote(chosen), &Threshold::majority(), request, |step| {
-                if step.votes.iter().any(|&(ballot, value)| ballot.is_ge() && value != chosen) {
-                    return Err(format!("another value can get a vote once {chosen} is chosen"));
-                }
-                Ok(())
-            })?;
-        }
+        let is_vote = |step: &Move| step.votes.contains(&(Ordering::Equal, chosen));
+        let votes = open.doing(is_vote);
+        let quorum = open.marked(&Threshold::majority(), Some(votes.clone()));
+        open.check_cases(&quorum, &votes, &is_vote, &check)?;
     }
     Ok(())
 }
 
-/// Compares the ballot of a move with c, if the move is decisive.
-fn decisive_ballot(rules: &Rules, step: &Move) -> Option<Ordering> {
-    let message = step.message()?;
-    rules.logs[step.log].is_decisive().then(|| message.highest())
+/// Checks that no two processes lead in one term.
+pub(super) fn check_one_leader(rules: &Rules, leadership: u8) -> Result<(), String> {
+    if early_moves(rules, |_| false).iter().any(|step| step.leads.contains(&(None, leadership))) {
+        return Err("a process can lead in the default ballot".into());
+    }
+
+    let leads = |step: &Move| step.leads.contains(&(Some(Ordering::Equal), leadership));
+    let is_alone = |assumed| {
+        let mut has_rival = false;
+        explore(rules, assumed, |action| {
+            has_rival |= !action.is_owner && leads(rules.step(action.arrow))
+        });
+        !has_rival
+    };
+    if !rules.has_epochs && is_alone(unmarked(true, &|_, _| false)) {
+        return Ok(());
+    }
+
+    let open = OpenWorld::new(rules, unmarked(false, &|_, _| false));
+    let duty = open.duty(open.doing(leads));
+    let quorum = duty.as_ref().and_then(|duty| open.last_quorum(duty));
+    let quorums = [quorum.as_ref(), None];
+    if !is_alone(Assumptions { quorums, duty_of_owner: duty.as_ref(), ..open.assumed }) {
+        return Err("two processes can lead in one term".into());
+    }
+    Ok(())
+}
+
+/// The closure without marked quorums.
+struct OpenWorld<'a> {
+    rules: &'a Rules,
+    assumed: Assumptions<'a>,
+    actions: FxHashSet<Action>,
+    /// The actions that lead to each state, of the owner or of another process.
+    before: FxHashMap<(bool, usize), Vec<Action>>,
 }
 
 impl<'a> OpenWorld<'a> {
-    fn new(rules: &'a Rules, patterns: Option<&'a BTreeSet<Pattern>>) -> Result<Self, String> {
-        let mut world = Self { rules, patterns, moves: Vec::new(), thresholds: BTreeSet::new() };
-        explore(rules, &[OWNER, NOT_OWNER], |node, step, _| world.visit(node, step))?;
-        Ok(world)
+    fn new(rules: &'a Rules, assumed: Assumptions<'a>) -> Self {
+        let mut actions = FxHashSet::default();
+        explore(rules, assumed, |action| actions.extend([action]));
+
+        let mut before = FxHashMap::<_, Vec<_>>::default();
+        for &action in &actions {
+            if rules.step(action.arrow).ending != Ending::Failure {
+                before.entry((action.is_owner, action.arrow.to)).or_default().push(action);
+            }
+        }
+        Self { rules, assumed, actions, before }
     }
 
-    /// Notes a move and its evidence. Returns for what the sets after it were counted.
-    fn visit(
-        &mut self,
-        node: &Node<Vec<Counted>>,
-        step: &'a Move,
-    ) -> Result<Option<Vec<Counted>>, String> {
-        let Some(patterns) = self.patterns else {
-            self.moves.push((node.kind.is_owner, node.state, step));
-            return Ok(Some(Vec::new()));
+    fn step(&self, action: Action) -> &'a Move {
+        self.rules.step(action.arrow)
+    }
+
+    /// Returns the actions that can directly precede one in the same part.
+    fn preceding(&self, action: Action) -> &[Action] {
+        self.before.get(&(action.is_owner, action.from)).map_or(&[], Vec::as_slice)
+    }
+
+    fn doing(&self, does: impl Fn(&Move) -> bool) -> FxHashSet<Action> {
+        self.actions.iter().copied().filter(|action| does(self.step(*action))).collect()
+    }
+
+    fn threshold_of(&self, (action, index): Reaching) -> usize {
+        match self.step(action).log.uses[index] {
+            (_, Use::Reaches { threshold }) => threshold,
+            _ => unreachable!("the use is a test that succeeds"),
+        }
+    }
+
+    /// Lemma 8. Returns the actions that are deeds of the members of some sets, and those of them
+    /// that send. Returns `None` if a set may have been forgotten.
+    fn deeds(&self, tests: Vec<Reaching>) -> Option<(FxHashSet<Action>, FxHashSet<Action>)> {
+        let (mut deeds, mut counted) = (FxHashSet::default(), FxHashSet::default());
+        let mut seen = FxHashSet::default();
+        let with_set =
+            |(action, index): Reaching| (action, index, self.step(action).log.uses[index].0);
+        let mut open = Vec::from_iter(tests.into_iter().map(with_set));
+        while let Some((action, end, set)) = open.pop() {
+            let step = self.step(action);
+            for (_, used) in step.log.uses[..end].iter().filter(|(used, _)| *used == set) {
+                match used {
+                    Use::Recalls => return None,
+                    Use::Adds { party: Party::Itself, .. } => drop(deeds.insert(action)),
+                    Use::Adds { .. } => drop(counted.insert((step.message()?, action.is_owner))),
+                    _ => {}
+                }
+            }
+
+            if set < self.rules.sizes(action.from).len()
+                && seen.insert((action.is_owner, action.from, set))
+            {
+                for &earlier in self.preceding(action) {
+                    let log = &self.step(earlier).log;
+                    open.push((earlier, log.uses.len(), log.kept[set]));
+                }
+            }
+        }
+
+        let is_counted = |action: &Action| {
+            self.step(*action).sends.iter().any(|&(audience, message)| {
+                [false, true]
+                    .iter()
+                    .any(|to| action.reaches(audience, *to) && counted.contains(&(message, *to)))
+            })
         };
-
-        // The run has no decisive step below c, by the choice of c.
-        let ballot = decisive_ballot(self.rules, step);
-        if ballot == Some(Ordering::Less) {
-            return Ok(None);
-        }
-
-        let log = &self.rules.logs[step.log];
-        let mut sets = log.tags_during(&node.record);
-        let mut reached = None;
-        for &(set, used) in &log.uses {
-            match (used, sets[set]) {
-                (Use::Adds, before) => {
-                    let is_uniform = before != Counted::Otherwise
-                        && step.message().is_some_and(|message| is_evidence(message, patterns));
-                    sets[set] = if is_uniform { Counted::ForEvidence } else { Counted::Otherwise };
-                }
-                (Use::Reaches { threshold, is_decisive: true }, Counted::ForEvidence) => {
-                    reached.get_or_insert(threshold);
-                }
-                _ => {}
-            }
-        }
-
-        // An empty set is no evidence, because step 3 needs at least one marked process.
-        if ballot == Some(Ordering::Equal) {
-            let why = "a decisive step tests voters that were not all counted for evidence";
-            self.thresholds.insert(reached.ok_or(why)?);
-        }
-        self.moves.push((node.kind.is_owner, node.state, step));
-        Ok(Some(log.tags_after(&sets)))
+        let answers = FxHashSet::from_iter(self.actions.iter().copied().filter(is_counted));
+        deeds.extend(&answers);
+        Some((deeds, answers))
     }
 
-    /// Returns the moves that do a deed.
-    fn doing(&self, deed: Deed<'a>) -> impl Iterator<Item = &(bool, Located, &'a Move)> {
-        self.moves.iter().filter(move |(_, _, step)| deed.is_done_by(step))
-    }
-
-    /// Step 3. Returns the request of each case of this evidence.
-    fn requests(&self, evidence: Deed<'a>) -> BTreeSet<Option<Located>> {
-        let causes: BTreeSet<_> = self.doing(evidence).map(|(_, _, step)| step.message()).collect();
-        for cause in &causes {
-            let is_request = cause.is_some_and(|message| {
-                self.doing(Deed::Send(message)).all(|(is_owner, _, _)| *is_owner)
-            });
-            if !is_request {
-                return BTreeSet::from([None]);
-            }
-        }
-        causes
-    }
-
-    /// Step 4. Returns the duty to do a deed, if all moves that do it lie in one part.
-    fn duty(&self, deed: Deed<'a>) -> Option<Duty<'a>> {
-        let mut open: Vec<_> =
-            self.doing(deed).map(|&(is_owner, from, _)| (is_owner, from)).collect();
-        let part = self.rules.state(open.first()?.1).part;
-        if open.iter().any(|(_, from)| self.rules.state(*from).part != part) {
+    /// Lemma 3. Returns the duty to take one of some actions, if all lie in one part.
+    fn duty(&self, actions: FxHashSet<Action>) -> Option<Duty> {
+        let parts =
+            BTreeSet::from_iter(actions.iter().map(|action| self.rules.state(action.from).part));
+        if parts.len() > 1 {
             return None;
         }
 
-        let mut sources: FxHashMap<_, Vec<_>> = FxHashMap::default();
-        for &(is_owner, from, step) in &self.moves {
-            sources.entry((is_owner, step.to)).or_default().push((is_owner, from));
-        }
         let mut hopeful = FxHashSet::default();
-        while let Some(state) = open.pop() {
-            if hopeful.insert(state) {
-                open.extend(sources.remove(&state).unwrap_or_default());
+        let mut open = Vec::from_iter(actions.iter().copied());
+        while let Some(action) = open.pop() {
+            if hopeful.insert((action.is_owner, action.from)) {
+                open.extend(self.preceding(action));
             }
         }
-        Some(Duty { deed, part, hopeful })
+        Some(Duty { part: parts.first().copied().unwrap_or(MAIN), actions, hopeful })
     }
 
-    /// Step 5. Calls `check` for each move in the world of a case.
-    fn explore_case(
-        &self,
-        evidence: Deed<'a>,
-        quorum: &Threshold,
-        request: Option<Located>,
-        mut check: impl FnMut(&Move) -> Result<(), String>,
-    ) -> Result<(), String> {
-        let rules = self.rules;
-        let intersects = rules.arithmetic.intersecting(quorum);
-        let duties = [self.duty(evidence), request.and_then(|sent| self.duty(Deed::Send(sent)))];
-        let duties_of = |kind: Kind| {
-            [
-                duties[0].as_ref().filter(|_| kind.is_marked),
-                duties[1].as_ref().filter(|_| kind.is_owner),
-            ]
-        };
+    fn marked(&self, threshold: &Threshold, deeds: Option<FxHashSet<Action>>) -> Marked {
+        let duty = deeds.and_then(|deeds| self.duty(deeds));
+        Marked { meets: self.rules.arithmetic.intersecting(threshold), duty }
+    }
 
-        // The run has no process of a kind that could never do its duty.
-        let mut kinds = Vec::new();
-        for (is_owner, is_marked) in [(false, false), (false, true), (true, false), (true, true)] {
-            let kind = Kind { is_owner, is_marked };
-            let can_do =
-                |duty: &Duty<'_>| duty.hopeful.contains(&(is_owner, Rules::first_state(duty.part)));
-            if duties_of(kind).into_iter().flatten().all(can_do) {
-                kinds.push(kind);
+    /// Lemma 2. Returns the last quorum that the owner finds before its duty, if it always has one.
+    fn last_quorum(&self, duty: &Duty) -> Option<Marked> {
+        let mut tests = Vec::new();
+        let mut seen = FxHashSet::default();
+        let mut open =
+            Vec::from_iter(duty.actions.iter().copied().filter(|action| action.is_owner));
+        while let Some(action) = open.pop() {
+            let uses = &self.step(action).log.uses;
+            match uses.iter().rposition(|(_, used)| matches!(used, Use::Reaches { .. })) {
+                Some(index) => tests.push((action, index)),
+                None if action.from < self.rules.part_count => return None,
+                None if seen.insert(action.from) => open.extend(self.preceding(action)),
+                None => {}
             }
         }
 
-        explore(rules, &kinds, |node: &Node<Marks>, step, is_sender_marked| {
-            if self.patterns.is_some() && decisive_ballot(rules, step) == Some(Ordering::Less) {
-                return Ok(None);
-            }
+        let threshold = self.threshold_of(*tests.first()?);
+        if tests.iter().any(|test| self.threshold_of(*test) != threshold) {
+            return None;
+        }
+        let (deeds, _) = self.deeds(tests)?;
+        Some(self.marked(&self.rules.arithmetic.thresholds[threshold], Some(deeds)))
+    }
 
-            let log = &rules.logs[step.log];
-            let mut has_mark = log.tags_during(&node.record.has_marked_member);
-            for &(set, used) in &log.uses {
-                let needs_mark = match used {
-                    Use::Finds { is_member } => is_member && is_sender_marked,
-                    Use::Reaches { threshold, .. } => intersects[threshold],
-                    Use::Adds | Use::FallsShort { .. } => false,
-                };
-                if needs_mark && !has_mark[set] {
-                    return Ok(None);
-                }
-                has_mark[set] |= used == Use::Adds && is_sender_marked;
-            }
+    /// Steps 2 to 4 of agreement. `answers` are the actions by which the members of the quorum do
+    /// their duty on request, and the run has a move for which `is_marked` is true.
+    fn check_cases(
+        &self,
+        quorum: &Marked,
+        answers: &FxHashSet<Action>,
+        is_marked: &dyn Fn(&Move) -> bool,
+        check: Check<'_>,
+    ) -> Result<(), String> {
+        let rules = self.rules;
+        let request_of = |message: usize| {
+            let shape = &rules.messages[message].shape;
+            (shape.pattern, &shape.ballots)
+        };
+        let causes = answers.iter().filter_map(|action| self.step(*action).message());
+        let requests = BTreeSet::from_iter(causes.map(request_of));
 
-            let part = rules.state(node.state).part;
-            let mut is_done = node.record.is_done;
-            for (duty, is_done) in duties_of(node.kind).into_iter().zip(&mut is_done) {
-                let Some(duty) = duty.filter(|duty| duty.part == part) else { continue };
-                *is_done |= duty.deed.is_done_by(step);
-                if !*is_done && !duty.hopeful.contains(&(node.kind.is_owner, step.to)) {
-                    return Ok(None);
-                }
-            }
+        let excludes = |step: &Move, is_owner: bool| {
+            let asks = step.sends.iter().any(|(_, sent)| requests.contains(&request_of(*sent)));
+            (self.assumed.excludes)(step, is_owner) || asks && (is_owner || !self.assumed.is_owned)
+        };
+        let unasked = moves(rules, Assumptions { excludes: &excludes, ..self.assumed });
 
-            check(step)?;
-            Ok(Some(Marks { has_marked_member: log.tags_after(&has_mark), is_done }))
-        })
+        let mut duties = vec![None];
+        if !unasked.into_iter().any(is_marked) {
+            let sending = |request| {
+                self.doing(|step| step.sends.iter().any(|(_, sent)| request_of(*sent) == request))
+            };
+            duties = requests.iter().map(|request| self.duty(sending(*request))).collect();
+        }
+
+        for duty in duties {
+            let with = |second: Option<&Marked>| {
+                let quorums = [Some(quorum), second];
+                check(&moves(
+                    rules,
+                    Assumptions { quorums, duty_of_owner: duty.as_ref(), ..self.assumed },
+                ))
+            };
+            if let Err(why) = with(None) {
+                let second = duty.as_ref().and_then(|duty| self.last_quorum(duty)).ok_or(why)?;
+                with(Some(&second))?;
+            }
+        }
+        Ok(())
     }
 }

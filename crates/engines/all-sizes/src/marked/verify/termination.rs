@@ -8,40 +8,56 @@ use quorate_threshold::voting::machine::VariableKind;
 use rustc_hash::FxHashSet;
 
 use super::calm::CalmBallots;
-use super::rules::{Rules, Trigger};
+use super::rules::{Move, Rules, Trigger};
 
 /// Checks that a process with an input decides in its turn, provided that no handler fails.
 pub(super) fn check(rules: &Rules) -> Result<(), String> {
+    if rules.variables.iter().any(|variable| variable.kind == VariableKind::Role) {
+        return Err("termination is not proved for roles".into());
+    }
     check_messages_end(rules)?;
     check_ballots_rise(rules)?;
     check_leader_keeps_trying(rules)
 }
 
+/// Returns each move that can happen in a turn, with the states before and after it.
+fn moves_in_turn(rules: &Rules) -> impl Iterator<Item = (usize, &Move, usize)> {
+    let all = (0..rules.arrows.len())
+        .flat_map(|from| rules.moves_from(from).map(move |(arrow, step)| (from, step, arrow.to)));
+    all.filter(|(_, step, _)| step.is_in_turn())
+}
+
+/// Returns those of them in which every ballot is below c.
+fn early_moves(rules: &Rules) -> Vec<(usize, &Move, usize)> {
+    let is_early = Vec::from_iter((0..rules.arrows.len()).map(|state| rules.is_early(state)));
+    moves_in_turn(rules).filter(|(from, step, _)| is_early[*from] && step.highest.is_lt()).collect()
+}
+
 /// Lemma 1.
 fn check_messages_end(rules: &Rules) -> Result<(), String> {
-    let on_messages =
-        || rules.all_moves().filter(|(_, step)| step.is_in_turn() && step.message().is_some());
-    if on_messages().any(|(_, step)| step.draw.is_some()) {
+    let mut on_messages = early_moves(rules);
+    on_messages.retain(|(_, step, _)| step.message().is_some());
+    if on_messages.iter().any(|(_, step, _)| step.draw.is_some()) {
         return Err("a step on a message draws a ballot".into());
     }
 
     // A step that leaves its component happens only finitely often between two timeouts.
-    let changes = on_messages().filter(|(from, step)| from.id != step.to.id);
-    let states = Components::of(&changes.map(|(from, step)| (from.id, step.to.id)).collect());
+    let changes = on_messages.iter().map(|&(from, _, to)| (from, to));
+    let states = Components::of(&changes.filter(|(from, to)| from != to).collect());
     let mut causes = BTreeSet::new();
-    for (from, step) in on_messages() {
+    for (from, step, to) in on_messages {
         if let Some(cause) = step.message()
-            && states.are_connected(from.id, step.to.id)
+            && states.are_connected(from, to)
         {
-            causes.extend(step.sends.iter().map(|(_, effect)| (cause.id, effect.id)));
+            causes.extend(step.sends.iter().map(|(_, effect)| (cause, *effect)));
         }
     }
 
-    let patterns = Components::of(&causes);
+    let messages = Components::of(&causes);
     for (cause, effect) in causes {
-        if patterns.are_connected(cause, effect) {
-            let text = &rules.messages[&cause].text;
-            return Err(format!("the message {text} can cause itself for ever"));
+        if messages.are_connected(cause, effect) {
+            let form = &rules.messages[cause].form;
+            return Err(format!("the message {form} can cause itself for ever"));
         }
     }
     Ok(())
@@ -50,9 +66,9 @@ fn check_messages_end(rules: &Rules) -> Result<(), String> {
 /// Lemma 2. A leader that never decides keeps waiting, and draws only when a timer fires.
 fn check_ballots_rise(rules: &Rules) -> Result<(), String> {
     let mut open = Vec::new();
-    for (from, step) in rules.all_moves() {
-        if rules.state(from).waits() && step.is_in_turn() && step.draw == Some(Ordering::Equal) {
-            open.push(step.to);
+    for (from, step, to) in moves_in_turn(rules) {
+        if rules.state(from).waits() && step.draw == Some(Ordering::Equal) {
+            open.push(to);
         }
     }
 
@@ -61,11 +77,14 @@ fn check_ballots_rise(rules: &Rules) -> Result<(), String> {
         if !rules.state(state).waits() || !seen.insert(state) {
             continue;
         }
-        for step in rules.moves_from(state).filter(|step| step.is_in_turn()) {
+        for (arrow, step) in rules.moves_from(state) {
+            if !step.is_in_turn() || !rules.state(arrow.to).waits() {
+                continue;
+            }
             if step.draw.is_some_and(Ordering::is_le) {
                 return Err("a process can draw a ballot that is not above its last one".into());
             }
-            open.push(step.to);
+            open.push(arrow.to);
         }
     }
     Ok(())
@@ -73,33 +92,28 @@ fn check_ballots_rise(rules: &Rules) -> Result<(), String> {
 
 /// Lemma 4.
 fn check_leader_keeps_trying(rules: &Rules) -> Result<(), String> {
-    for state in rules.states.iter().filter(|state| state.waits()) {
-        let mut kinds = state.contents.keys().map(|index| rules.variables[*index].kind);
-        if !kinds.any(|kind| kind == VariableKind::Timer) {
+    for (id, state) in rules.states.items.iter().enumerate() {
+        let mut kinds = state.contents.iter().map(|(index, _)| rules.variables[*index].kind);
+        if state.waits() && rules.is_early(id) && !kinds.any(|kind| kind == VariableKind::Timer) {
             return Err("a process can wait without a timer".into());
         }
     }
 
     let mut calm = CalmBallots::new(rules);
     let (mut edges, mut timeouts) = (BTreeSet::new(), BTreeSet::new());
-    for (from, step) in rules.all_moves() {
-        if !step.is_in_turn() || !rules.state(from).waits() || !rules.state(step.to).waits() {
+    for (from, step, to) in early_moves(rules) {
+        if !rules.state(from).waits() || !rules.state(to).waits() {
             continue;
         }
 
         // By lemma 2, a ballot that is drawn late in a turn is above all others. Call it c.
-        if let Some(drawn) = step.draw {
-            let is_highest = drawn.is_eq()
-                && from.highest().is_lt()
-                && step.reads.iter().all(|(_, content)| content.highest().is_lt());
-            if !is_highest || calm.is_final(from, step)? {
-                continue;
-            }
+        if step.draw.is_some() && calm.is_final(from, step.trigger)? {
+            continue;
         }
 
-        edges.insert((from.id, step.to.id));
-        if step.trigger == Trigger::Timer {
-            timeouts.insert((from.id, step.to.id));
+        edges.insert((from, to));
+        if matches!(step.trigger, Trigger::Timer(_)) {
+            timeouts.insert((from, to));
         }
     }
 
@@ -113,13 +127,13 @@ fn check_leader_keeps_trying(rules: &Rules) -> Result<(), String> {
 }
 
 /// The strongly connected components of a graph, as a representative for each vertex of an edge.
-struct Components(BTreeMap<u32, u32>);
+struct Components(BTreeMap<usize, usize>);
 
 impl Components {
     /// Finds the components by Kosaraju's algorithm.
-    fn of(edges: &BTreeSet<(u32, u32)>) -> Self {
-        let neighbours = |edges: &BTreeSet<(u32, u32)>, vertex| -> Vec<u32> {
-            edges.range((vertex, 0)..=(vertex, u32::MAX)).map(|edge| edge.1).collect()
+    fn of(edges: &BTreeSet<(usize, usize)>) -> Self {
+        let neighbours = |edges: &BTreeSet<(usize, usize)>, vertex| -> Vec<usize> {
+            edges.range((vertex, 0)..=(vertex, usize::MAX)).map(|edge| edge.1).collect()
         };
 
         // A vertex is finished when the entry that was pushed below its successors comes up again.
@@ -149,7 +163,7 @@ impl Components {
     }
 
     /// Returns true if each of two vertices can be reached from the other.
-    fn are_connected(&self, a: u32, b: u32) -> bool {
+    fn are_connected(&self, a: usize, b: usize) -> bool {
         self.0.get(&a).unwrap_or(&a) == self.0.get(&b).unwrap_or(&b)
     }
 }

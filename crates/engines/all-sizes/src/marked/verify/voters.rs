@@ -1,5 +1,9 @@
 //! What a state knows of its sets of voters, and what a step does with them.
 
+use quorate_threshold::voting::machine::Party;
+
+use crate::marked::Few;
+
 /// A set of results of comparing the size of a set with a threshold.
 pub(super) type Orders = u8;
 
@@ -47,17 +51,21 @@ impl Size {
     }
 }
 
-/// One use of a set of voters.
+/// One use of a set of voters. An entry is given by its index among those of all dicts.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Use {
-    /// The sender turns out to have been in the set before the step, or not.
-    Finds { is_member: bool },
-    /// The sender becomes a new member.
-    Adds,
+    /// The set was forgotten, and may have any members.
+    Recalls,
+    /// A process turns out to be in the set, or not.
+    Finds { party: Party, is_member: bool },
+    /// A process becomes a member, or gets a new entry.
+    Adds { party: Party, entry: Option<usize> },
     /// The size is found to be less than a threshold.
     FallsShort { threshold: usize },
     /// The size is found to be at least a threshold.
-    Reaches { threshold: usize, is_decisive: bool },
+    Reaches { threshold: usize },
+    /// An entry is the highest in an order. The dict may be known to have reached a threshold.
+    Picks { entry: usize, order: u32, reached: Option<usize> },
 }
 
 /// What a step does with sets of voters. The sets of the state before it are numbered from 0, and
@@ -68,29 +76,24 @@ pub(super) struct VoterLog {
     /// Each use with the number of its set, in the order in which they happen.
     pub(super) uses: Vec<(usize, Use)>,
     /// The number of each set of the state after the step.
-    pub(super) kept: Vec<usize>,
+    pub(super) kept: Few<usize>,
 }
 
 impl VoterLog {
-    /// Returns true if the step is decisive.
-    pub(super) fn is_decisive(&self) -> bool {
-        self.uses.iter().any(|(_, used)| matches!(used, Use::Reaches { is_decisive: true, .. }))
-    }
-
     /// Returns true if the step uses no set, and leaves each in its place.
     pub(super) fn is_idle(&self) -> bool {
         self.uses.is_empty() && self.kept.iter().copied().eq(0..self.set_count)
     }
 
     /// Extends the tags of the sets before the step, so that each new set has the default tag.
-    pub(super) fn tags_during<T: Clone + Default>(&self, before: &[T]) -> Vec<T> {
-        let mut tags = before.to_vec();
+    pub(super) fn tags_during<T: Clone + Default>(&self, before: &[T]) -> Few<T> {
+        let mut tags = Few::from(before);
         tags.resize(self.set_count, T::default());
         tags
     }
 
     /// Returns the tags of the sets of the state after the step.
-    pub(super) fn tags_after<T: Clone>(&self, during: &[T]) -> Vec<T> {
+    pub(super) fn tags_after<T: Clone>(&self, during: &[T]) -> Few<T> {
         self.kept.iter().map(|set| during[*set].clone()).collect()
     }
 }

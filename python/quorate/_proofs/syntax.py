@@ -1,0 +1,234 @@
+"""Checks in the source what no stand-in could notice while a handler runs."""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import dataclasses
+import enum
+import operator
+import types
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from quorate._proofs.stand_ins import dialogue
+from quorate._source.bytecode import own_instructions
+from quorate._source.files_and_cells import MissingSource, definition_of, source_of_file
+
+#: The nodes of an expression that changes nothing, unless it runs a function of the user.
+#: A subscript is not among them. It may add a key to a `defaultdict`, which a loop without any
+#: round would not.
+_PLAIN_NODES = (
+    *(ast.Name, ast.Constant, ast.Attribute, ast.Load, ast.keyword),
+    *(ast.Tuple, ast.List, ast.Dict),
+)
+
+
+def line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int | None:
+    """Returns a line that may test the identity of a name or a size, which no stand-in notices."""
+    # The object that was loaded last, if that is known. An `int` stands for an unknown one.
+    loaded: Any = 0
+    operation = ""
+    for instruction, (_, line) in own_instructions(code):
+        previous, operation, operand = operation, instruction.opname, instruction.argval
+        if operation == "IS_OP" and type(loaded) is not bool and isinstance(loaded, int):
+            if not isinstance(loaded, enum.Enum):
+                return line
+
+        if operation == "LOAD_COMMON_CONSTANT" and previous == "COPY":
+            # From 3.14 on, this is the hidden test that `all` or `any` is the built-in function.
+            loaded = None
+        elif operation in ("LOAD_CONST", "LOAD_COMMON_CONSTANT"):
+            loaded = operand
+        elif operation == "LOAD_GLOBAL":
+            loaded = module.get(operand, getattr(builtins, operand, 0))
+        elif operation in ("LOAD_ATTR", "LOAD_METHOD") and isinstance(
+            loaded, type | types.ModuleType
+        ):
+            loaded = getattr(loaded, operand, 0)
+        else:
+            loaded = 0
+        if any(loaded is function for function in (id, operator.is_, operator.is_not)):
+            return line
+
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType):
+            if inner := line_of_identity_test(constant, module):
+                return inner
+    return None
+
+
+def check_loop(frame: types.FrameType) -> None:
+    """Refuses a frame, unless it begins a loop over processes that leaves no trace but messages."""
+    file = frame.f_code.co_filename
+    function, loop = _loop_at(file, frame.f_lineno)
+    if not (function and loop and _only_sends(loop, frame.f_globals)):
+        dialogue().refuse("does more with all processes than send; write self.broadcast")
+
+    # After the loop, its variable tells who came last, and whether there was anybody.
+    variable = ast.unparse(loop.target)
+    harmless: set[ast.AST] = set()
+    for node in ast.walk(function):
+        if isinstance(node, ast.For) and _only_sends(node, frame.f_globals):
+            if ast.unparse(node.target) == variable:
+                harmless.update(ast.walk(node))
+
+    for node in ast.walk(function):
+        if isinstance(node, ast.Name) and node not in harmless:
+            reads_all_variables = node.id in ("locals", "vars", "dir")
+            if node.id == variable or reads_all_variables:
+                why = f"may use {variable} outside its loop over processes; write self.broadcast"
+                dialogue().refuse(why, (file, node.lineno))
+
+
+def _loop_at(file: str, line: int) -> tuple[ast.FunctionDef | None, ast.For | None]:
+    """Returns the innermost function with a loop that begins in a line, and that loop."""
+    try:
+        tree = source_of_file(file).tree
+    except MissingSource:
+        return None, None
+
+    # The walk reaches a function before those that are nested in it.
+    function = None
+    for node in ast.walk(tree):
+        if isinstance(node, ast.FunctionDef) and node.lineno <= line <= (node.end_lineno or 0):
+            function = node
+        elif isinstance(node, ast.For) and node.iter.lineno == line:
+            return function, node
+    return None, None
+
+
+def _only_sends(loop: ast.For, module: dict[str, Any]) -> bool:
+    """Returns true for a loop over processes that sends each the same messages."""
+    if ast.unparse(loop.iter) not in ("self.others", "range(self.n)") or loop.orelse:
+        return False
+    return all(_is_send(line, ast.unparse(loop.target), module) for line in loop.body)
+
+
+def _is_send(statement: ast.stmt, receiver: str, module: dict[str, Any]) -> bool:
+    """Returns true for `self.send(receiver, message)`, if the message only puts data together."""
+    match statement:
+        case ast.Expr(ast.Call(function, [ast.Name(to), message], [])):
+            if ast.unparse(function) != "self.send" or to != receiver:
+                return False
+        case _:
+            return False
+
+    for node in ast.walk(message):
+        if isinstance(node, ast.Call):
+            cls = module.get(ast.unparse(node.func))
+            if not dataclasses.is_dataclass(cls) and not hasattr(cls, "_fields"):
+                return False
+        elif not isinstance(node, _PLAIN_NODES):
+            return False
+    return True
+
+
+def nodes_of_file(file: str) -> Iterator[ast.AST]:
+    """Yields the nodes of a file, or none if its source is missing. Callers refuse without one."""
+    try:
+        yield from ast.walk(source_of_file(file).tree)
+    except MissingSource:
+        return
+
+
+def covers(node: ast.expr | ast.stmt, line: int) -> bool:
+    """Returns true if some of a node is in a line."""
+    return node.lineno <= line <= (node.end_lineno or node.lineno)
+
+
+def _assignments(node: ast.AST) -> list[tuple[ast.expr, ast.expr]]:
+    """Returns each target of a statement with the expression whose value nothing else gets."""
+    match node:
+        case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)):
+            has_star = any(isinstance(part, ast.Starred) for part in [*targets, *values])
+            return [] if has_star else list(zip(targets, values, strict=False))
+        case ast.Assign([target], value) | ast.AnnAssign(target, _, ast.expr() as value):
+            return [(target, value)]
+    return []
+
+
+def _instruction_of(frame: types.FrameType) -> tuple[str, Any]:
+    """Returns the name and the argument of the instruction that a frame is executing."""
+    earlier = [
+        found for found, _ in own_instructions(frame.f_code) if found.offset <= frame.f_lasti
+    ]
+    return earlier[-1].opname, earlier[-1].argval
+
+
+def holders_of_literal(frame: types.FrameType) -> set[str]:
+    """Returns the variables whose attribute gets the set or dict of one item that a frame makes.
+
+    The result is empty unless each such literal of the line goes straight into an attribute, as in
+    `self.votes = {self.me}`. No other reference to it can then exist.
+    """
+    if _instruction_of(frame) not in (("BUILD_SET", 1), ("BUILD_MAP", 1)):
+        return set()
+
+    holders: dict[ast.AST, str] = {}
+    literals = []
+    for node in nodes_of_file(frame.f_code.co_filename):
+        for target, value in _assignments(node):
+            if isinstance(target, ast.Attribute) and isinstance(target.value, ast.Name):
+                holders[value] = target.value.id
+
+        if isinstance(node, ast.Set | ast.Dict) and covers(node, frame.f_lineno):
+            keys = node.elts if isinstance(node, ast.Set) else node.keys
+            if None in keys or len(keys) == 1 and not isinstance(keys[0], ast.Constant):
+                literals.append(node)
+
+    if not all(literal in holders for literal in literals):
+        return set()
+    return {holders[literal] for literal in literals}
+
+
+def assigns_new_dict(frame: types.FrameType, name: str) -> bool:
+    """Returns true if a frame is giving an attribute an empty dict that has no other reference."""
+    if _instruction_of(frame) != ("STORE_ATTR", name):
+        return False
+
+    targets, new = set(), set()
+    for node in nodes_of_file(frame.f_code.co_filename):
+        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store):
+            if node.attr == name and covers(node, frame.f_lineno):
+                targets.add(node)
+
+        for target, value in _assignments(node):
+            is_call = ast.unparse(value) == "dict()" and is_builtin("dict", frame)
+            if is_call or isinstance(value, ast.Dict) and not value.keys:
+                new.add(target)
+    return bool(targets) and targets <= new
+
+
+def local_names(code: types.CodeType) -> set[str]:
+    """Returns the variables of a function, with those that it shares with others."""
+    return {*code.co_varnames, *code.co_cellvars, *code.co_freevars}
+
+
+def is_builtin(name: str, frame: types.FrameType) -> bool:
+    """Returns true if a name has Python's own meaning in a frame."""
+    return name not in frame.f_globals and name not in local_names(frame.f_code)
+
+
+def dicts_by_sender(functions: Iterable[types.FunctionType]) -> set[str]:
+    """Returns the attributes that seem to be dicts by sender. A wrong guess costs the proof."""
+    definitions = []
+    for function in functions:
+        try:
+            definitions.append(definition_of(function))
+        except MissingSource:
+            continue
+
+    keys = {"sender", "self.me"}
+    for definition in filter(None, definitions):
+        if definition.name == "on_message":
+            keys.update(parameter.arg for parameter in definition.args.args[1:2])
+
+    names = set()
+    for definition in filter(None, definitions):
+        for node in ast.walk(definition):
+            match node:
+                case ast.Subscript(ast.Attribute(_, name), key, ast.Store()):
+                    if ast.unparse(key) in keys:
+                        names.add(name)
+    return names
