@@ -909,6 +909,9 @@ class Votes:
 class Commits:
     class Ok(Quorum): pass
 
+class Flagged:
+    done = False
+
 class Task: pass
 
 class Future: pass
@@ -1002,6 +1005,9 @@ class Node(q.Protocol, n=1, f=0):
         ("None", "Commits and Votes.Ok()", "x = Quorum", "inconclusive"),
         ("'idle'", "Row(term=1)", "x = Row", "inconclusive"),
         ("'idle'", "self.me", "x = int", "inconclusive"),
+        ("'idle'", "Flagged and 'done'", "x = done", "violated"),
+        ("None", "'COMMIT' and (q.COMMIT, 2)", "x = (COMMIT, 2)", "inconclusive"),
+        ("None", "Votes.Ok()", "x = Commits.Ok", "inconclusive"),
         ("None", "(1, 2)", "x = ((1, 2))", "inconclusive"),
         ("None", "Quorum(3)", "x = Quorum(3)", "inconclusive"),
         ("None", "Future and Task()", "x = Future", "proved"),

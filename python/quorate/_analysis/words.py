@@ -6,6 +6,7 @@ and only the code can tell that there is no such word.
 
 from __future__ import annotations
 
+import contextlib
 import enum
 import inspect
 import re
@@ -15,6 +16,7 @@ from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 from quorate._analysis.inspection import Inspection
+from quorate._api import values as package_values
 from quorate._source.places import is_library
 
 
@@ -83,19 +85,33 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
     others = {_name_of(visible[key]) for key in visible.keys() - set(map(id, derived))}
     is_protocol = any(inspect.getattr_static(cls, "_is_protocol", False) for cls in named)
     doubtful = others if is_protocol else others & names
+    if sum(id(cls) in visible for cls in named) > 1:
+        doubtful |= names
 
     signatures = set(map(_positional_parameters, named))
     parameters = signatures.pop() if len(signatures) == 1 else None
 
+    # In a class, a name in lower case is the first value of an attribute or of a field.
     constants = [member for name, member in members if name == word]
+    constants = [member for member in constants if word.isupper() or isinstance(member, enum.Enum)]
     values = [member._value_ if isinstance(member, enum.Enum) else member for member in constants]
     is_constant = any(isinstance(value, int | float | str) and value != word for value in values)
     return Meaning(sorted(names), sorted(doubtful), parameters, is_constant)
 
 
 def _visible_members(inspection: Inspection) -> list[tuple[str, Any]]:
-    """Returns the globals of the handlers, with the members of the user's classes and modules."""
+    """Returns what the handlers can name, with the members of the user's classes and modules."""
     pending: list[Mapping[str, Any]] = [function.__globals__ for function in inspection.functions]
+    for function in inspection.functions:
+        cells = zip(function.__code__.co_freevars, function.__closure__ or (), strict=True)
+        # A cell may still be empty.
+        with contextlib.suppress(ValueError):
+            pending.append({name: cell.cell_contents for name, cell in cells})
+
+    # The package has constants too, such as `q.COMMIT`.
+    of_package = vars(package_values).items()
+    pending.append({name: member for name, member in of_package if name in inspection.attributes})
+
     seen = set()
     members: list[tuple[str, Any]] = []
     while pending:
