@@ -16,6 +16,8 @@ from test_all_sizes_from_grammar import Listing, certified_parts
 
 import quorate as q
 from quorate._check.loading import load
+from quorate._proofs.stand_ins import Number
+from quorate._proofs.voters import Reports, SetsByBallot, Voters
 
 CASES = ROOT / "python" / "tests" / "cases"
 
@@ -151,6 +153,17 @@ REFUSED = {
         "right_dict",
         (STORES, "self.promises[sender] = self.last = list(vote)"),
     ),
+    "a pattern looks into the dict": (
+        "looks into",
+        "right_dict",
+        (STORES, lines(4, STORES, "match self.promises:", "    case {0: _}: pass")),
+    ),
+    "a rounded size is added to another": (
+        "the sizes of two sets",
+        "right_dict",
+        ("import quorate", "import math, quorate"),
+        ("len(self.acks) >= majority", "math.ceil(len(self.promises)) + len(self.acks) > self.n"),
+    ),
     "one value is read": ("looks into", "right_dict", (BEST, "best = self.promises[sender]")),
     "a new dict has a second name": (
         "uses a process as a key",
@@ -210,6 +223,19 @@ def test_what_the_argument_does_not_cover_is_refused_with_the_reason(write, stor
     reason, *change = REFUSED[story]
     verdict = q.check(load(str(write(changed(*change))), None), all_sizes=True, n=1, f=0)
     assert not verdict.proved and reason in in_one_line(verdict), verdict
+
+
+def test_a_stand_in_has_no_public_member_that_the_real_thing_lacks():
+    """A handler that calls `self.votes.has(sender)` would fail only in a run."""
+    for stand_in, real in (Number, int), (Voters, set), (Reports, dict), (SetsByBallot, dict):
+        assert {name for name in dir(stand_in) if name[0] != "_"} <= set(dir(real))
+
+
+def test_a_process_that_comes_to_lead_by_a_change_within_a_set_is_seen():
+    verdict = finished_proof(
+        load(str(CASES / "all_sizes" / "leads_in_place.py"), None), ["one-leader"]
+    )
+    assert verdict.requirements["one-leader"] != "holds", verdict
 
 
 #: Wrong changes that the stand-ins accept, so that only the worlds stand in the way of a proof.

@@ -11,7 +11,7 @@ import itertools
 import sys
 import types
 from collections.abc import Iterable, Iterator
-from typing import Any, NamedTuple, NoReturn
+from typing import Any, NoReturn
 
 from quorate._api.ballots import Ballot
 from quorate._api.classes import Protocol, given
@@ -22,7 +22,7 @@ from quorate._api.values import Value
 from quorate._design.design import Design
 from quorate._proofs import maxima
 from quorate._proofs.claims import Agreement, claims_of
-from quorate._proofs.patterns import UNSET, Datum, Patterns, Seen, ballot_of
+from quorate._proofs.patterns import UNSET, Datum, Envelope, Patterns, Seen, ballot_of
 from quorate._proofs.stand_ins import (
     EACH,
     ME,
@@ -44,14 +44,6 @@ _Site = tuple[types.CodeType, str, int]
 def _site(frame: types.FrameType) -> _Site:
     # Code from two files may be equal.
     return frame.f_code, frame.f_code.co_filename, frame.f_lasti
-
-
-class Envelope(NamedTuple):
-    """A message of a class with roles, and the roles of its sender and of its receivers."""
-
-    sender: str
-    receiver: str
-    content: Any
 
 
 class Program:
@@ -172,7 +164,8 @@ class Step:
                 self._constants[id(design.constants[role.name])] = names
         return types.SimpleNamespace(constants=self._constants)
 
-    def _index(self, name: str) -> int:
+    def index_of(self, name: str) -> int:
+        """Returns the index of the variable that is an attribute of this process."""
         return self.program.attributes[self.role][name]
 
     def _is_durable(self, name: str) -> bool:
@@ -183,10 +176,10 @@ class Step:
         if name not in self.attributes:
             if self.is_boot and not self._is_durable(name):
                 return UNSET
-            self.given[name] = self.dialogue.ask({"Variable": self._index(name)})
+            self.given[name] = self.dialogue.ask({"Variable": self.index_of(name)})
             content = self.program.patterns.data(self.given[name], self)
             if type(content) is dict and not content and name in self.program.dicts_by_sender:
-                content = Reports.empty(self._index(name), self)
+                content = Reports._empty(self.index_of(name), self)
             self.attributes[name] = content
             self.places[name] = caller()
         return self.attributes[name]
@@ -222,7 +215,7 @@ class Step:
                 voters = Voters()
                 voters.add(member)
                 return voters
-            reports = Reports.empty(self._index(name), self)
+            reports = Reports._empty(self.index_of(name), self)
             reports[member] = next(iter(content.values()))
             return reports
 
@@ -231,7 +224,7 @@ class Step:
             if site not in self.program.new_dicts:
                 self.program.new_dicts[site] = assigns_new_dict(frame, name)
             if self.program.new_dicts[site]:
-                return Reports.empty(self._index(name), self)
+                return Reports._empty(self.index_of(name), self)
         return content
 
     def store(self, entry: object) -> Datum:
@@ -344,7 +337,7 @@ class Step:
                 self.dialogue.refuse(why, self.places[name])
             datum = self.program.patterns.datum(content, f"self.{name}", self.places[name], seen)
             if datum != self.given.get(name):
-                writes.append((self._index(name), datum))
+                writes.append((self.index_of(name), datum))
 
         # The prover has each entry as it was, and nothing may reach it to change it later.
         for entry, datum, place in self._entries:
@@ -380,7 +373,7 @@ def _is_plain_name(name: object) -> bool:
 def _check_duration(ms: Any) -> None:
     """Fails as a run would if a duration is invalid. Durations have no other effect here."""
     if type(ms) is Number:
-        if ms.may_be_negative() or ms.largest() > TIMER_MS_MAX:
+        if ms._may_be_negative() or ms._largest() > TIMER_MS_MAX:
             dialogue().refuse(
                 "sets a timer, and this proof cannot show that it never runs for less than 0 ms or "
                 "more than a day; only add and multiply small numbers, as in 60 * (self.me + 1)"
@@ -403,7 +396,7 @@ class _Anonymous(Protocol):
 
     @given
     def me(self) -> Any:
-        return Number.of_process(ME)
+        return Number._of_process(ME)
 
     @given
     def n(self) -> Any:
@@ -422,7 +415,7 @@ class _Anonymous(Protocol):
 
     def send(self, to: object, message: object) -> None:
         step = _step(self)
-        term = to.term_of_name() if type(to) is Number else None
+        term = to._term_of_name() if type(to) is Number else None
         if term is None or (term == EACH) != bool(step.audience_of_each):
             step.dialogue.refuse("sends to a process by its number; send to a name, or broadcast")
 

@@ -21,9 +21,9 @@ from quorate._api.roles import Constant
 from quorate._api.values import Value
 from quorate._design.design import Design
 from quorate._errors import Cancelled, ProtocolError
-from quorate._proofs.anonymous import Envelope, Program, Step, lazy_subclass
+from quorate._proofs.anonymous import Program, Step, lazy_subclass
 from quorate._proofs.claims import OneLeader, claims_of
-from quorate._proofs.patterns import UNSET
+from quorate._proofs.patterns import UNSET, Envelope
 from quorate._proofs.stand_ins import ME, SENDER, Dialogue, Interrupted, Name, Number, dialogue
 from quorate._proofs.syntax import line_of_identity_test
 from quorate._proofs.voters import Voters, length, number_of
@@ -208,11 +208,13 @@ class Machine:
                         return
                     step.dialogue.names[SENDER] = Name(sender)
                     message = message.content
-                cls.on_message(process, Number.of_process(SENDER), message)
+                cls.on_message(process, Number._of_process(SENDER), message)
 
     def _leads(self, step: Step, process: object, writes: list[Any]) -> list[tuple[int, int]]:
         """Returns each term that the process may have come to lead, with the index of its claim."""
+        # A set of voters changes in place, without a write.
         written = {variable for variable, _ in writes}
+        written |= {step.index_of(name) for name, datum in step.given.items() if datum["voters"]}
         indices = self.program.attributes[0]
         leads = []
         for index, claim in enumerate(self.program.claims):
@@ -241,7 +243,7 @@ class Machine:
         """
 
         def numbers(*bounds: Any) -> Any:
-            if len(bounds) == 1 and type(bounds[0]) is Number and bounds[0].is_only("n"):
+            if len(bounds) == 1 and type(bounds[0]) is Number and bounds[0]._is_only("n"):
                 return step.each("All", sys._getframe(1))
             return builtins.range(*bounds)
 

@@ -46,6 +46,14 @@ Datum = dict[str, Any]
 Seen = dict[int, tuple[Any, str]]
 
 
+class Envelope(NamedTuple):
+    """A message of a class with roles, and the roles of its sender and of its receivers."""
+
+    sender: str
+    receiver: str
+    content: Any
+
+
 def ballot_of(number: int) -> Ballot:
     """Returns the ballot with a number of the prover. It is 0 for the default ballot."""
     return ballot_with_key(number << 16)
@@ -109,7 +117,7 @@ class _Freezer:
             self._note_mutable(thing)
             return "list", kind, shapes(thing)
         if self._seen is not None and _has_sets_of_several_ballots(thing):
-            return self._sets_by_ballot(thing, SetsByBallot.of(dict(thing)))
+            return self._sets_by_ballot(thing, SetsByBallot._of(dict(thing)))
         if kind is dict or kind is collections.defaultdict:
             self._note_mutable(thing)
             factory = getattr(thing, "default_factory", None)
@@ -136,16 +144,16 @@ class _Freezer:
 
     def _number(self, number: Number) -> Shape:
         # A formula in n and f is the same everywhere, and the own name is the same in all steps.
-        names = number.terms.keys() & dialogue().names.keys()
+        names = number._terms.keys() & dialogue().names.keys()
         if names - {ME} or (names and self._seen is None):
-            term = number.term_of_name()
+            term = number._term_of_name()
             if term is None or term == EACH:
                 self._refuse("a number in {} that is computed from a name; keep the name itself")
             self.names.append(dialogue().is_owner(term))
             return "name", dialogue().names[term].role
-        if COUNT in number.terms:
+        if COUNT in number._terms:
             self._refuse("the len of a set in {}; compare it with a threshold at once")
-        return "number", tuple(sorted(number.terms.items())), number.constant, number.is_float
+        return "number", tuple(sorted(number._terms.items())), number._constant, number._is_float
 
     def _set(self, members: Any) -> Shape:
         self._note_mutable(members)
@@ -155,26 +163,26 @@ class _Freezer:
             self._refuse("a set of data in {}; only senders may be kept in a set")
         if self._seen is None:
             self._refuse("a set of senders in {}; send only that the quorum is complete")
-        self.registers.append(members.register)
+        self.registers.append(members._register)
         return ("voters",)
 
     def _reports(self, reports: Reports) -> Shape:
         self._note_mutable(reports)
-        if reports.register is None:
+        if reports._register is None:
             return self.shape({})
         if self._seen is None:
             self._refuse("a dict by sender in {}; send only its highest value")
-        self.registers.append(reports.register)
-        return "reports", reports.family
+        self.registers.append(reports._register)
+        return "reports", reports._family
 
     def _sets_by_ballot(self, original: object, by_ballot: SetsByBallot) -> Shape:
         if self._seen is None:
             self._refuse("sets of senders in {}; send only that the quorum is complete")
         self._note_mutable(original)
-        kept = by_ballot.remembered()
+        kept = by_ballot._remembered()
 
         # A set that is forgotten here must not live on in another place.
-        for key, voters in by_ballot.sets.items():
+        for key, voters in by_ballot._sets.items():
             if key not in kept:
                 self._note_mutable(voters)
 
@@ -232,17 +240,17 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
             return dialogue().new_name(Name(role, next(given.names)))
         case "number", terms, constant, is_float:
             number = Number(dict(terms), constant, is_float)
-            return Number.of_process(ME) if number.is_only(ME) else number
+            return Number._of_process(ME) if number._is_only(ME) else number
         case ("empty set",):
             return Voters()
         case ("voters",):
             voters = Voters()
-            voters.register = next(given.registers)
+            voters._register = next(given.registers)
             return voters
         case "reports", family:
             assert given.entries is not None, "only an attribute has a dict by sender"
-            reports = Reports.empty(family, given.entries)
-            reports.register = next(given.registers)
+            reports = Reports._empty(family, given.entries)
+            reports._register = next(given.registers)
             return reports
 
     tag, kind, shapes = shape
@@ -252,7 +260,7 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
     if tag == "list":
         return parts
     if tag == "sets by ballot":
-        return SetsByBallot.of(dict(parts))
+        return SetsByBallot._of(dict(parts))
     if tag == "dict":
         return dict(parts) if kind[0] is dict else collections.defaultdict(kind[1], parts)
 
@@ -273,7 +281,7 @@ def _text(shape: Shape, ballots: list[str], names: Iterator[bool]) -> str:
                 f" of role {role}>" if role else ">"
             )
         case "number", terms, constant, is_float:
-            return Number(dict(terms), constant, is_float).text()
+            return Number(dict(terms), constant, is_float)._text()
         case ("empty set",):
             return "set()"
         case ("voters",):
@@ -289,6 +297,8 @@ def _text(shape: Shape, ballots: list[str], names: Iterator[bool]) -> str:
         return f"{{{', '.join(pairs)}}}"
 
     parts = [_text(part, ballots, names) for part in shapes]
+    if kind is Envelope:
+        return f"{parts[2]} from {shapes[0][2]} to {shapes[1][2]}"
     if tag == "list":
         return f"[{', '.join(parts)}]"
     if tag == "record":

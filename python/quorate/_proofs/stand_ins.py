@@ -4,6 +4,8 @@ That proof is sound only if a handler learns nothing about the group but whether
 equal, and whether a set of voters has reached a threshold (decision 0079). So `self.n`, `self.f`,
 `self.me` and `sender` are each a `Number`, which is a formula. It asks the prover, through the
 `Dialogue` of the step. Any other use of one refuses the class, and names the line.
+
+The stand-ins have only private members, since a handler could reach a public one by mistake.
 """
 
 from __future__ import annotations
@@ -83,7 +85,7 @@ class Dialogue:
         """Returns a name that may or may not be equal to any other of its role."""
         term = f"name{len(self.names)}"
         self.names[term] = name
-        return Number.of_process(term)
+        return Number._of_process(term)
 
     def is_owner(self, term: str) -> bool:
         """Returns true if a name is that of the owner."""
@@ -174,7 +176,7 @@ def is_short(threshold: str) -> bool:
 class Number:
     """A sum of multiples of n, f, quotients of those, names of processes, and a count of voters."""
 
-    __slots__ = ("_counted", "_is_name", "constant", "is_float", "terms")
+    __slots__ = ("_constant", "_counted", "_is_float", "_is_name", "_terms")
 
     def __init__(
         self,
@@ -183,24 +185,24 @@ class Number:
         is_float: bool = False,
         counted: object = None,
     ) -> None:
-        self.terms = {term: Fraction(factor) for term, factor in terms.items() if factor}
-        self.constant = Fraction(constant)
+        self._terms = {term: Fraction(factor) for term, factor in terms.items() if factor}
+        self._constant = Fraction(constant)
         #: Whether it is a `float` in a run, and not an `int`.
-        self.is_float = is_float
+        self._is_float = is_float
         #: The set of voters whose size the term `COUNT` is, with its version at that time.
         self._counted = counted
         #: Whether it is a `Process` in a run. Arithmetic on one gives a plain `int`.
         self._is_name = False
 
         # The formula is exact, so a run must not round. That rules out 0.1, but not 0.5.
-        if is_float and self.largest() * self._scale() > _NUMERATOR_MAX:
+        if is_float and self._largest() * self._scale() > _NUMERATOR_MAX:
             dialogue().refuse(
                 "computes with a float that a run may round, which is no short formula; use small "
                 "whole numbers, as in 2 * n // 3"
             )
 
     @classmethod
-    def of_process(cls, term: str) -> Number:
+    def _of_process(cls, term: str) -> Number:
         """Returns the name of a process, such as that of the sender."""
         name = cls({term: 1})
         name._is_name = True
@@ -211,28 +213,28 @@ class Number:
         """Lets `isinstance` answer as it does in a run."""
         if self._is_name:
             return Process
-        return float if self.is_float else int
+        return float if self._is_float else int
 
-    def is_only(self, term: str) -> bool:
+    def _is_only(self, term: str) -> bool:
         """Returns true if this is the one term, such as the name of the sender."""
-        return self.terms == {term: 1} and self.constant == 0 and not self.is_float
+        return self._terms == {term: 1} and self._constant == 0 and not self._is_float
 
-    def term_of_name(self) -> str | None:
+    def _term_of_name(self) -> str | None:
         """Returns the term if this is the name of a process, and nothing else."""
-        return next((term for term in self._names() if self.is_only(term)), None)
+        return next((term for term in self._names() if self._is_only(term)), None)
 
     def _names(self) -> set[str]:
-        return self.terms.keys() & dialogue().names.keys()
+        return self._terms.keys() & dialogue().names.keys()
 
-    def may_be_negative(self) -> bool:
+    def _may_be_negative(self) -> bool:
         """Returns false if no part of the formula is negative."""
-        has_minus = any(factor < 0 or "-" in term for term, factor in self.terms.items())
-        return has_minus or self.constant < 0
+        has_minus = any(factor < 0 or "-" in term for term, factor in self._terms.items())
+        return has_minus or self._constant < 0
 
-    def largest(self) -> Fraction:
+    def _largest(self) -> Fraction:
         """Returns a bound on the absolute value in any group."""
-        largest = abs(self.constant)
-        for term, factor in self.terms.items():
+        largest = abs(self._constant)
+        for term, factor in self._terms.items():
             largest += _largest_quotients.get(term, N_MAX) * abs(factor)
         return largest
 
@@ -241,7 +243,7 @@ class Number:
         return self._scale().bit_count() > 1
 
     def _scale(self) -> int:
-        factors = [self.constant, *self.terms.values()]
+        factors = [self._constant, *self._terms.values()]
         return math.lcm(*(factor.denominator for factor in factors))
 
     def _plus(self, other: object, sign: int) -> Any:
@@ -257,16 +259,16 @@ class Number:
         if self._is_rounded() and other._is_rounded():
             dialogue().refuse(_IS_ROUNDED)
 
-        terms = dict(self.terms)
-        for term, factor in other.terms.items():
+        terms = dict(self._terms)
+        for term, factor in other._terms.items():
             terms[term] = terms.get(term, 0) + sign * factor
-        constant = self.constant + sign * other.constant
-        is_float = self.is_float or other.is_float
+        constant = self._constant + sign * other._constant
+        is_float = self._is_float or other._is_float
         return Number(terms, constant, is_float, self._counted or other._counted)
 
     def _times(self, factor: Any, is_float: bool = False) -> Number:
-        terms = {term: own * factor for term, own in self.terms.items()}
-        return Number(terms, self.constant * factor, is_float, self._counted)
+        terms = {term: own * factor for term, own in self._terms.items()}
+        return Number(terms, self._constant * factor, is_float, self._counted)
 
     def __add__(self, other: object) -> Any:
         return self._plus(other, 1)
@@ -278,14 +280,14 @@ class Number:
         return (-self)._plus(other, 1)
 
     def __neg__(self) -> Any:
-        return self._times(-1, self.is_float)
+        return self._times(-1, self._is_float)
 
     def __mul__(self, factor: Any) -> Any:
         if not _is_constant(factor):
             self._refuse()
         if self._is_rounded():
             dialogue().refuse(_IS_ROUNDED)
-        return self._times(Fraction(factor), self.is_float or type(factor) is float)
+        return self._times(Fraction(factor), self._is_float or type(factor) is float)
 
     __radd__ = __add__
     __rmul__ = __mul__
@@ -298,23 +300,24 @@ class Number:
         return self._times(Fraction(1, divisor), True)
 
     def __floordiv__(self, divisor: object) -> Any:
-        return math.floor(self / divisor)._times(1, self.is_float)
+        return math.floor(self / divisor)._times(1, self._is_float)
 
     def __floor__(self) -> Any:
         scale = self._scale()
         if scale == 1:
             return self._times(1)
-        if self._names() or COUNT in self.terms:
+        if self._names() or COUNT in self._terms:
             self._refuse()
 
-        dividend = self._times(scale).text()
+        dividend = self._times(scale)._text()
         quotient = f"{dividend if dividend.isalnum() else f'({dividend})'}/{scale}"
-        _largest_quotients[quotient] = self.largest()
+        _largest_quotients[quotient] = self._largest()
         return Number({quotient: 1})
 
     def __ceil__(self) -> Any:
         scale = self._scale()
-        return math.floor(Number(self.terms, self.constant + Fraction(scale - 1, scale)))
+        raised = self._constant + Fraction(scale - 1, scale)
+        return math.floor(Number(self._terms, raised, counted=self._counted))
 
     def _compare(self, other: object, sign: int, relation: str) -> Any:
         """Returns whether `sign * (self - other)` is ">", ">=" or "==" to zero."""
@@ -323,9 +326,9 @@ class Number:
             return NotImplemented
 
         # A name can be any number, so each result is possible.
-        if (self._names() | difference._names()) - {EACH} and COUNT not in difference.terms:
+        if (self._names() | difference._names()) - {EACH} and COUNT not in difference._terms:
             return dialogue().choose(2) == 1
-        if COUNT not in difference.terms:
+        if COUNT not in difference._terms:
             dialogue().refuse(f"compares n or f with a number that is no len of a set; {USE_A_SET}")
         if difference._names():
             self._refuse()
@@ -333,18 +336,18 @@ class Number:
         # With whole numbers, x > 0 means x - 1 >= 0.
         difference = difference._times(sign * difference._scale()) - (relation == ">")
         voters, version = difference._counted
-        if voters.version != version:
+        if voters._version != version:
             dialogue().refuse("uses the len that a set had before a change; take it afterwards")
 
-        factor = int(difference.terms[COUNT])
-        rest = Number({**difference.terms, COUNT: 0}, difference.constant)
+        factor = int(difference._terms[COUNT])
+        rest = Number({**difference._terms, COUNT: 0}, difference._constant)
         if relation == "==":
             if abs(factor) != 1:
                 self._refuse()
-            return voters.has("HasExactly", rest * -factor)
+            return voters._has("HasExactly", rest * -factor)
         if factor > 0:
-            return voters.has("HasAtLeast", math.ceil(rest / -factor))
-        return not voters.has("HasAtLeast", math.floor(rest / -factor) + 1)
+            return voters._has("HasAtLeast", math.ceil(rest / -factor))
+        return not voters._has("HasAtLeast", math.floor(rest / -factor) + 1)
 
     def __ge__(self, other: object) -> Any:
         return self._compare(other, 1, ">=")
@@ -359,7 +362,7 @@ class Number:
         return self._compare(other, -1, ">")
 
     def __eq__(self, other: object) -> Any:
-        terms = self.term_of_name(), other.term_of_name() if type(other) is Number else None
+        terms = self._term_of_name(), other._term_of_name() if type(other) is Number else None
         if terms[0] and terms[1]:
             return dialogue().are_equal(terms[0], terms[1])
         return self._compare(other, 1, "==")
@@ -372,12 +375,12 @@ class Number:
 
     __copy__ = __deepcopy__
 
-    def text(self) -> str:
+    def _text(self) -> str:
         """Returns the formula. If it has only n and f and is whole, that is a threshold."""
         scale = self._scale()
         whole = self._times(scale)
-        terms = {term: int(factor) for term, factor in whole.terms.items()}
-        text = _text(terms, int(whole.constant))
+        terms = {term: int(factor) for term, factor in whole._terms.items()}
+        text = _text(terms, int(whole._constant))
         return text if scale == 1 else f"({text})/{scale}.0"
 
     def __hash__(self) -> int:

@@ -10,7 +10,7 @@ import builtins
 import collections
 import sys
 import types
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, NoReturn, Protocol
 
 from quorate._api.ballots import Ballot
@@ -25,23 +25,23 @@ def number_of(ballot: Ballot) -> int:
 class Counted:
     """Some processes, which a handler can count but cannot look at."""
 
-    __slots__ = ("register", "version")
+    __slots__ = ("_register", "_version")
 
     #: The prover's number for them, or `None` if there are none.
-    register: int | None
+    _register: int | None
     #: The number of changes in this step.
-    version: int
+    _version: int
 
     def __new__(cls) -> Any:
         counted = object.__new__(cls)
-        counted.register = None
-        counted.version = 0
+        counted._register = None
+        counted._version = 0
         return counted
 
     def _party(self, member: object) -> str:
         """Returns which process of the step a member is."""
         dialogue().check_outside_loop()
-        term = member.term_of_name() if type(member) is Number else None
+        term = member._term_of_name() if type(member) is Number else None
         if term not in PARTIES:
             dialogue().refuse(f"counts something other than the sender or self.me; {USE_A_SET}")
         return PARTIES[term]
@@ -49,33 +49,33 @@ class Counted:
     def _new_member(self, member: Any) -> str:
         """Prepares for a new member, and returns its party."""
         party = self._party(member)
-        if dialogue().names[member.term_of_name()].role != 0:
+        if dialogue().names[member._term_of_name()].role != 0:
             dialogue().refuse("counts a process of a role; a quorum may have only the n processes")
-        if self.register is None:
-            self.register = dialogue().ask("NewVoters")
-        self.version += 1
+        if self._register is None:
+            self._register = dialogue().ask("NewVoters")
+        self._version += 1
         return party
 
     def clear(self) -> None:
         """Removes all members."""
         dialogue().check_outside_loop()
-        self.register = None
-        self.version += 1
+        self._register = None
+        self._version += 1
 
     def __contains__(self, member: object) -> bool:
         party = self._party(member)
-        return self.register is not None and dialogue().ask({"Has": [self.register, party]})
+        return self._register is not None and dialogue().ask({"Has": [self._register, party]})
 
     def __bool__(self) -> bool:
-        return self.register is not None
+        return self._register is not None
 
-    def has(self, question: str, threshold: Number) -> bool:
+    def _has(self, question: str, threshold: Number) -> bool:
         """Asks the prover how the number of members compares with a whole number."""
-        text = threshold.text()
+        text = threshold._text()
         if not is_short(text):
             dialogue().refuse("has a threshold that is no short formula in small whole numbers")
 
-        register = dialogue().ask("NewVoters") if self.register is None else self.register
+        register = dialogue().ask("NewVoters") if self._register is None else self._register
         return bool(dialogue().ask({question: [register, text]}))
 
     def _refuse(self, *_: object) -> NoReturn:
@@ -118,7 +118,7 @@ class Voters(Counted, metaclass=_SetType):
     def add(self, member: object) -> None:
         """Adds the sender or this process."""
         party = self._new_member(member)
-        dialogue().ask({"Add": [self.register, party]})
+        dialogue().ask({"Add": [self._register, party]})
 
 
 class Entries(Protocol):
@@ -137,16 +137,16 @@ class Entries(Protocol):
 class Reports(Counted):
     """A dict by sender. Those of one `family` share a list of the entries that they may have."""
 
-    __slots__ = ("_entries", "family")
+    __slots__ = ("_entries", "_family")
 
-    family: int
+    _family: int
     _entries: Entries
 
     @classmethod
-    def empty(cls, family: int, entries: Entries) -> Reports:
+    def _empty(cls, family: int, entries: Entries) -> Reports:
         """Returns a dict without members."""
         reports: Reports = cls.__new__(cls)
-        reports.family, reports._entries = family, entries
+        reports._family, reports._entries = family, entries
         return reports
 
     @property  # type: ignore[misc]
@@ -154,7 +154,7 @@ class Reports(Counted):
         return dict
 
     def _for_prover(self) -> dict[str, int | None]:
-        return {"register": self.register, "family": self.family}
+        return {"register": self._register, "family": self._family}
 
     def __setitem__(self, member: object, entry: object) -> None:
         party = self._new_member(member)
@@ -164,7 +164,7 @@ class Reports(Counted):
         """Returns the highest entry alone. The caller's syntax must show that no other counts."""
         dialogue().check_outside_loop()
         order = self._entries.order_at(sys._getframe(1))
-        if self.register is None:
+        if self._register is None:
             return []
         return [self._entries.load(dialogue().ask({"Highest": [self._for_prover(), order]}))]
 
@@ -190,16 +190,16 @@ class SetsByBallot:
     other one. A handler cannot remove a key, so no forgotten set is that of a higher ballot.
     """
 
-    __slots__ = ("_ballots", "sets")
+    __slots__ = ("_ballots", "_sets")
 
     _ballots: list[Any]
-    sets: dict[Any, Any]
+    _sets: dict[Any, Any]
 
     @classmethod
-    def of(cls, sets: dict[Any, Any]) -> SetsByBallot:
+    def _of(cls, sets: dict[Any, Any]) -> SetsByBallot:
         """Returns the dict that has these sets, and may have forgotten lower ones."""
         by_ballot = object.__new__(cls)
-        by_ballot.sets, by_ballot._ballots = sets, list(map(ballot_in, sets))
+        by_ballot._sets, by_ballot._ballots = sets, list(map(ballot_in, sets))
         return by_ballot
 
     @property  # type: ignore[misc]
@@ -210,23 +210,23 @@ class SetsByBallot:
         ballot = ballot_in(key)
         if ballot is None:
             self._refuse()
-        if key in self.sets:
-            return self.sets[key]
+        if key in self._sets:
+            return self._sets[key]
 
-        voters = self.sets[key] = Voters()
+        voters = self._sets[key] = Voters()
         is_lower = any(ballot < kept and not _is_marked(kept) for kept in self._ballots)
         if ballot and is_lower and not _is_marked(ballot) and dialogue().choose(2):
-            voters.register = dialogue().ask("ForgottenVoters")
+            voters._register = dialogue().ask("ForgottenVoters")
         return voters
 
-    def remembered(self) -> dict[Any, Any]:
+    def _remembered(self) -> dict[Any, Any]:
         """Returns the sets that are kept until the next step."""
-        ballots: list[Any] = list(map(ballot_in, self.sets))
+        ballots: list[Any] = list(map(ballot_in, self._sets))
         unmarked = [
             ballot for ballot in dict.fromkeys(ballots) if ballot and not _is_marked(ballot)
         ]
         forgotten = sorted(unmarked)[:-1]
-        pairs = zip(ballots, self.sets.items(), strict=True)
+        pairs = zip(ballots, self._sets.items(), strict=True)
         return dict(item for ballot, item in pairs if ballot not in forgotten)
 
     def _refuse(self, *_: object) -> NoReturn:
@@ -243,8 +243,13 @@ class SetsByBallot:
     __init__ = __reduce__ = __getstate__ = __sizeof__ = __dir__ = __reversed__ = _refuse
 
 
+# A pattern for a dict asks the real type, and would otherwise silently not match.
+Mapping.register(Reports)
+Mapping.register(SetsByBallot)
+
+
 def length(thing: Any) -> Any:
     """Stands in for `len`."""
     if type(thing) in (Voters, Reports):
-        return Number({COUNT: 1}, counted=(thing, thing.version))
+        return Number({COUNT: 1}, counted=(thing, thing._version))
     return len(thing)
