@@ -105,6 +105,49 @@ def lines(depth, *statements):
     return f"\n{'    ' * depth}".join(statements)
 
 
+#: Other ways to write a right protocol.
+STYLES = {
+    "a method calls the sender otherwise": (
+        "right_dict",
+        (STORES, "self.note(vote, sender)"),
+        (
+            "    def prepare",
+            "    def note(self, vote, by):\n        self.promises[by] = vote\n\n    def prepare",
+        ),
+    ),
+    "a key has the name of a loop's variable": (
+        "right_dict",
+        (
+            'self.broadcast(("accept", self.ballot, value))',
+            lines(5, "for v in range(self.n):", '    self.send(v, ("accept", self.ballot, value))'),
+        ),
+        ("vote: vote[0]", "v: v[0]"),
+    ),
+    "sets are kept by a record": (
+        "p03_learner_with_invariant",
+        (
+            "class Proposer",
+            "class Vote(q.Message):\n    ballot: q.Ballot\n    value: int\n\nclass Proposer",
+        ),
+        ("_, ballot, value = message", "ballot, value = Vote(*message[1:]), message[2]"),
+    ),
+}
+
+
+@pytest.mark.parametrize("story", cases(STYLES, slow=["sets are kept by a record"]))
+def test_another_style_is_proved_too(write, story):
+    verdict = q.check(load(str(write(changed(*STYLES[story]))), None), all_sizes=True)
+    assert verdict.proved, verdict
+
+
+def test_a_max_over_a_dict_that_is_not_counted_gets_advice(write):
+    counts = (STORES, lines(4, STORES, "self.acks.add(sender)"))
+    empties = ('"accepting", {}', '"accepting", {}; self.acks = set()')
+    source = changed("right_dict", counts, empties, ("len(self.promises)", "len(self.acks)"))
+    verdict = finished_proof(load(str(write(source)), None), ["agreement"])
+    assert "compare the len of that dict itself" in in_one_line(verdict), verdict
+
+
 #: For each way past a condition of the argument: the reason that is given, and the changed file.
 REFUSED = {
     "the values reach a min": ("than one max", "right_dict", (BEST, BEST.replace("max", "min"))),
@@ -124,7 +167,7 @@ REFUSED = {
         (BEST, "best = max(v for v in self.promises.values() if v[0] < self.ballot)"),
     ),
     "a key calls a function": (
-        "more than look",
+        "calls or computes",
         "right_dict",
         ("vote: vote[0]", "vote: bool(vote[0])"),
     ),
@@ -231,11 +274,22 @@ def test_a_stand_in_has_no_public_member_that_the_real_thing_lacks():
         assert {name for name in dir(stand_in) if name[0] != "_"} <= set(dir(real))
 
 
-def test_a_process_that_comes_to_lead_by_a_change_within_a_set_is_seen():
-    verdict = finished_proof(
-        load(str(CASES / "all_sizes" / "leads_in_place.py"), None), ["one-leader"]
-    )
+@pytest.mark.parametrize("name", ["leads_in_place", "leads_by_names"])
+def test_a_change_within_a_class_can_make_a_leader(write, name):
+    verdict = finished_proof(load(str(write(sources("all_sizes")[name])), None), ["one-leader"])
     assert verdict.requirements["one-leader"] != "holds", verdict
+
+
+def test_a_certificate_cannot_claim_an_invariant_that_has_a_standard_name(write, tmp_path):
+    invariant = "\n    def invariant_one_value_chosen(self):\n        return self.phase == 'idle'\n"
+    path, file = tmp_path / "proof.json", write(RIGHT["right_dict"] + invariant)
+    quorate("check", file, "--all-sizes", "--require", "agreement", "--certificate", path)
+    assert quorate("prove", "verify", path).returncode == 0
+
+    certificate = json.loads(path.read_text())
+    certificate["all_sizes"]["theorem"]["requirements"] = ["one-value-chosen"]
+    path.write_text(json.dumps(certificate))
+    assert "which this proof does not cover" in quorate("prove", "verify", path).stderr
 
 
 #: Wrong changes that the stand-ins accept, so that only the worlds stand in the way of a proof.

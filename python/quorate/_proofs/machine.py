@@ -212,9 +212,12 @@ class Machine:
 
     def _leads(self, step: Step, process: object, writes: list[Any]) -> list[tuple[int, int]]:
         """Returns each term that the process may have come to lead, with the index of its claim."""
-        # A set of voters changes in place, without a write.
+        # A set of voters changes in place, and one name may replace another, without a write.
         written = {variable for variable, _ in writes}
-        written |= {step.index_of(name) for name, datum in step.given.items() if datum["voters"]}
+        for name, datum in step.given.items():
+            if datum["voters"] or datum["names"]:
+                written.add(step.index_of(name))
+
         indices = self.program.attributes[0]
         leads = []
         for index, claim in enumerate(self.program.claims):

@@ -211,8 +211,9 @@ class _Reader:
                 if is_plain and not node.args and self._evaluated(name) is Ballot:
                     continue
             if not isinstance(node, LOOKING_NODES):
-                self._refuse(
-                    "does more than look at a value of a dict by sender to filter or rank it"
+                dialogue().refuse(
+                    "calls or computes in the filter or the key of a max over a dict by sender; "
+                    "only compare parts of the value there, and handle other replies as they come"
                 )
 
     def _evaluated(self, text: str) -> Any:

@@ -41,8 +41,8 @@ _NUMERATOR_MAX = 2**50
 _SCALE_MAX = 100_000
 
 USE_A_SET = (
-    "count the senders with self.voters = set(), self.voters.add(sender) and len(self.voters), and "
-    "keep what they report with self.reports[sender] = vote"
+    "count the senders with self.voters = set(), self.voters.add(sender) and len(self.voters), or "
+    "in a dict that is an attribute itself, with self.reports[sender] = vote and len(self.reports)"
 )
 
 _IS_ROUNDED = "computes with a rounded number; multiply first, and divide last, as in 2 * n // 3"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import ast
 import builtins
+import contextlib
 import dataclasses
 import enum
 import operator
@@ -11,9 +12,10 @@ import types
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from quorate._api.roles import HANDLERS
 from quorate._proofs.stand_ins import dialogue
 from quorate._source.bytecode import own_instructions
-from quorate._source.files_and_cells import MissingSource, definition_of, source_of_file
+from quorate._source.files_and_cells import Definition, MissingSource, definition_of, source_of_file
 
 #: The nodes of an expression that changes nothing, unless it runs a function of the user.
 #: A subscript is not among them. It may add a key to a `defaultdict`, which a loop without any
@@ -72,6 +74,10 @@ def check_loop(frame: types.FrameType) -> None:
         if isinstance(node, ast.For) and _only_sends(node, frame.f_globals):
             if ast.unparse(node.target) == variable:
                 harmless.update(ast.walk(node))
+
+        # A lambda may have a parameter of the same name.
+        if isinstance(node, ast.Lambda) and variable in [name.arg for name in node.args.args]:
+            harmless.update(name for name in ast.walk(node.body) if ast.unparse(name) == variable)
 
     for node in ast.walk(function):
         if isinstance(node, ast.Name) and node not in harmless:
@@ -214,21 +220,56 @@ def dicts_by_sender(functions: Iterable[types.FunctionType]) -> set[str]:
     """Returns the attributes that seem to be dicts by sender. A wrong guess costs the proof."""
     definitions = []
     for function in functions:
-        try:
+        with contextlib.suppress(MissingSource):
             definitions.append(definition_of(function))
-        except MissingSource:
-            continue
-
-    keys = {"sender", "self.me"}
-    for definition in filter(None, definitions):
-        if definition.name == "on_message":
-            keys.update(parameter.arg for parameter in definition.args.args[1:2])
 
     names = set()
-    for definition in filter(None, definitions):
+    for definition, senders in _senders(list(filter(None, definitions))).items():
         for node in ast.walk(definition):
             match node:
                 case ast.Subscript(ast.Attribute(_, name), key, ast.Store()):
-                    if ast.unparse(key) in keys:
+                    if ast.unparse(key) in senders:
                         names.add(name)
     return names
+
+
+def _senders(definitions: list[Definition]) -> dict[Definition, set[str]]:
+    """Returns the expressions of each function that seem to be the sender, or this process."""
+    senders = {definition: {"sender", "self.me"} for definition in definitions}
+    calls = [
+        (definition, node)
+        for definition in definitions
+        for node in ast.walk(definition)
+        if isinstance(node, ast.Call)
+    ]
+    called = {call.func.attr for _, call in calls if isinstance(call.func, ast.Attribute)}
+
+    def passes(callee: Definition, position: int) -> bool:
+        """Notes that a method gets a sender. Returns false if that was known."""
+        parameters = {parameter.arg for parameter in callee.args.args[position + 1 : position + 2]}
+        is_new = not parameters <= senders[callee]
+        senders[callee] |= parameters
+        return is_new
+
+    for method in definitions:
+        if method.name == "on_message":
+            passes(method, 0)
+
+    has_grown = True
+    while has_grown:
+        has_grown = False
+        for caller, call in calls:
+            # A method that is looked up by a message's kind is one that no line calls by its name.
+            if isinstance(call.func, ast.Attribute):
+                callees = [method for method in definitions if method.name == call.func.attr]
+            elif isinstance(call.func, ast.Call | ast.Subscript):
+                callees = [
+                    method for method in definitions if method.name not in called | {*HANDLERS}
+                ]
+            else:
+                continue
+
+            for position, argument in enumerate(call.args):
+                if ast.unparse(argument) in senders[caller]:
+                    has_grown |= any([passes(callee, position) for callee in callees])
+    return senders

@@ -8,13 +8,16 @@ from __future__ import annotations
 
 import builtins
 import collections
+import dataclasses
+import inspect
 import sys
 import types
 from collections.abc import Iterator, Mapping
 from typing import Any, NoReturn, Protocol
 
 from quorate._api.ballots import Ballot
-from quorate._proofs.stand_ins import COUNT, PARTIES, USE_A_SET, Number, dialogue, is_short
+from quorate._proofs.stand_ins import COUNT, PARTIES, Number, dialogue, is_short
+from quorate._source.files_and_cells import is_generated
 
 
 def number_of(ballot: Ballot) -> int:
@@ -43,7 +46,10 @@ class Counted:
         dialogue().check_outside_loop()
         term = member._term_of_name() if type(member) is Number else None
         if term not in PARTIES:
-            dialogue().refuse(f"counts something other than the sender or self.me; {USE_A_SET}")
+            dialogue().refuse(
+                "counts something other than the sender or self.me; a set may have only those, so "
+                "keep only the highest of other data, as with self.vote = max(self.vote, vote)"
+            )
         return PARTIES[term]
 
     def _new_member(self, member: Any) -> str:
@@ -170,8 +176,14 @@ class Reports(Counted):
 
 
 def ballot_in(key: object) -> Ballot | None:
-    """Returns the ballot of a key that is one, or is a tuple with one and with plain data."""
-    parts = key if type(key) is tuple else (key,)
+    """Returns the ballot of a key that is one, or is a record of one and of plain data."""
+    parts: list[Any] = [key]
+    equality = inspect.getattr_static(type(key), "__eq__")
+    if isinstance(key, tuple) and equality is tuple.__eq__:
+        parts = list(key)
+    elif dataclasses.is_dataclass(key) and inspect.isfunction(equality) and is_generated(equality):
+        if all(field.compare for field in dataclasses.fields(key)):
+            parts = [getattr(key, field.name) for field in dataclasses.fields(key)]
     ballots = [part for part in parts if type(part) is Ballot]
     is_flat = all(
         type(part) in (Ballot, type(None)) or isinstance(part, int | str) for part in parts

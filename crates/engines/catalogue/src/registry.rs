@@ -103,7 +103,8 @@ pub struct WordMeaning {
     pub doubtful: Vec<String>,
     /// The positional parameters of their constructor, if those are known.
     pub parameters: Option<Vec<String>>,
-    /// Whether it names a constant or a member of an `Enum` that stands for a number or another text.
+    /// Whether it names a constant or a member of an `Enum` that stands for a number or another
+    /// text.
     pub is_constant: bool,
 }
 

@@ -2,8 +2,8 @@
 //! 0079).
 //!
 //! A *size* is a number n of processes with a number f of faults. Handlers are *anonymous* if they
-//! only copy and compare names, and see neither n nor f. The prover reaches them through a *machine*. A
-//! failed proof is no violation.
+//! only copy and compare names, and see neither n nor f. The prover reaches them through a
+//! *machine*. A failed proof is no violation.
 
 use std::ops::ControlFlow;
 
@@ -76,11 +76,15 @@ pub(crate) fn verify_with_ballots(
         return Err("it claims termination, although a process may get no input".into());
     }
 
-    let is_foreign =
-        |name: &&String| !is_no_panic(name) && !own_requirements(experiment).contains(name);
-    let is_consensus = experiment.descriptor.problem == Consensus::NAME;
-    if let Some(name) = requirements.iter().find(is_foreign).filter(|_| !is_consensus) {
-        return Err(format!("it claims {name}, which its protocol does not have"));
+    // A name must mean to the protocol what it means to the verifier.
+    let mut question = experiment.question.clone();
+    question.subject.require.clone_from(requirements);
+    let claimed = experiment.with(question).and_then(|claiming| claiming.requirements());
+    let claimed = claimed.map_err(|error| error.to_string())?.required;
+    for name in requirements.iter().filter(|name| !is_no_panic(name)) {
+        if !claimed.iter().any(|known| known.name == name && is_covered(experiment, known)) {
+            return Err(format!("it claims {name}, which this proof does not cover"));
+        }
     }
 
     let rules = verify(experiment, &certificate)?;
@@ -178,8 +182,9 @@ impl<'a> Attempt<'a> {
         if descriptor.problem != Consensus::NAME && own_requirements(experiment).is_empty() {
             refuse!(
                 "a proof for all sizes and ballots covers only consensus on one value and one \
-                 leader in a term, and {} has no such requirement in a form that the proof knows (see \
-                 docs/reference/unbounded-proofs.md): for one size and all ballots, take `rounds = any`",
+                 leader in a term, and {} solves another problem: give it one of the invariants in \
+                 docs/reference/unbounded-proofs.md, as a class with roles needs, or for one size \
+                 and all ballots take `rounds = any`",
                 descriptor.name
             );
         }

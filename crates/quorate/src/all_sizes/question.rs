@@ -42,9 +42,10 @@ pub(crate) fn extract(
             text!("check one size with `n` and `f`")
         } else {
             text!(
-                "write it with ThresholdRounds or ThresholdHandlers, and in Rust call \
-                with_automaton on it; for consensus with ballots, use ballot_above in Python, and \
-                VotingHandlers and with_voters in Rust (see docs/how-to/unbounded-proofs.md)"
+                "if it has ballots, terms or views, get each from ballot_above or epoch_above, and \
+                in Rust use VotingHandlers and with_voters; otherwise write it with \
+                ThresholdRounds or ThresholdHandlers, and in Rust call with_automaton on it \
+                (see docs/how-to/unbounded-proofs.md)"
             )
         };
         refuse!(

@@ -10,6 +10,8 @@ pub(super) enum Alarm {
     DecidesWithoutQuorum,
     /// A quorum that this message completes may have been counted in another ballot or phase.
     MixedQuorum(MessageId),
+    /// The highest entry of a dict is taken although the dict is not known to be a quorum.
+    UncountedMaximum,
     /// After a quorum of this threshold, these two values may both be decided or chosen.
     TwoValues(ThresholdId, [u8; 2]),
     /// This value may be decided although nobody has proposed it.

@@ -123,12 +123,13 @@ impl<'a> CalmBallots<'a> {
     fn first_scenes(&self, rule: &Rule, target: StateId) -> Vec<Scene> {
         let mut scenes = Vec::new();
         for witness in [Who::Witness, Who::Leader] {
-            // A set that has survived from an earlier ballot may have the witness. A leader that has
-            // just counted itself is in its set.
+            // A set that has survived from an earlier ballot may have the witness. A leader that
+            // has just counted itself is in its set.
             let mut memberships = vec![Vec::new()];
             for (size, &register) in self.rules.sizes(target).zip(&rule.kept) {
-                let has_leader = rule.counting.iter().any(|counting| {
-                    matches!(*counting, Counting::Adds(added, Party::Itself, _) if added == register)
+                let has_leader = rule.counting.iter().any(|counting| match *counting {
+                    Counting::Adds(added, Party::Itself, _) => added == register,
+                    _ => false,
                 });
 
                 let mut longer = Vec::new();

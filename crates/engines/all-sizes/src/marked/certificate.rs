@@ -2,8 +2,8 @@
 //! types, and the trait `Machine`.
 //!
 //! The *text* of a message or of the content of a variable is what `Machine::describe` returns if
-//! its ballots are named by [`ballot_names`]. The *form* of a message is the same for all marks: its
-//! ballots are named as in [`FORM_NAMES`], and none of its names is the owner's.
+//! its ballots are named by [`ballot_names`]. The *form* of a message is the same for all marks:
+//! its ballots are named as in [`FORM_NAMES`], and none of its names is the owner's.
 
 use std::collections::{BTreeMap, BTreeSet};
 

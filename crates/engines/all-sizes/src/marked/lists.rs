@@ -57,6 +57,9 @@ struct Memo {
     batches: FxHashMap<Vec<Option<ContentId>>, Rc<Batch>>,
 }
 
+/// The batch of one stimulus in one state, and its edges from that state.
+type Expansion = (Rc<Batch>, Vec<Edge>);
+
 struct Lists<'a, 'm> {
     handlers: &'a mut Handlers<'m>,
     effort: &'a Effort<'a>,
@@ -72,8 +75,8 @@ struct Lists<'a, 'm> {
     rules: Numbered<Rule>,
 
     memos: FxHashMap<(usize, Stimulus), Vec<Memo>>,
-    /// For each state, each stimulus that has been run in it, with its batch and its edges.
-    expansions: Vec<BTreeMap<Stimulus, (Rc<Batch>, Vec<Edge>)>>,
+    /// For each state, each stimulus that has been run in it.
+    expansions: Vec<BTreeMap<Stimulus, Expansion>>,
 }
 
 impl<'a, 'm> Lists<'a, 'm> {
@@ -124,7 +127,8 @@ impl<'a, 'm> Lists<'a, 'm> {
         }
     }
 
-    /// Runs each stimulus in each state in which it has not been run. Returns false if there is none.
+    /// Runs each stimulus in each state in which it has not been run. Returns false if there is
+    /// none.
     fn expand_states(&mut self) -> Result<bool> {
         let mut has_expanded = false;
         let mut state = 0;
@@ -249,8 +253,8 @@ impl<'a, 'm> Lists<'a, 'm> {
             }
         }
 
-        // A crash may cut short the step of an input, even after its handler, because that step also
-        // handles the messages to the process itself. The input is then given again.
+        // A crash may cut short the step of an input, even after its handler, because that step
+        // also handles the messages to the process itself. The input is then given again.
         let mut targets = vec![State { flags: Flags::default(), ..after.clone() }];
         if before.flags.has_input {
             targets.push(State { flags: Flags { has_input: true, ..Flags::default() }, ..after });

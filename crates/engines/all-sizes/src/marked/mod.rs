@@ -2,8 +2,8 @@
 //!
 //! 1. `lists.rs` runs the handlers of one anonymous process on the classes of `classes.rs`, and
 //!    turns them into finitely many rules. No later step runs a handler.
-//! 2. `safety.rs` marks the quorums that one step needs, `duties.rs` finds what their members must
-//!    do, and `worlds.rs` all that marked and unmarked processes can then do.
+//! 2. `safety.rs` marks the quorums that one step needs, `open_world.rs` finds what their members
+//!    must do, and `worlds.rs` all that marked and unmarked processes can then do.
 //! 3. `termination.rs` shows that a leader comes to a ballot above all others, and `calm_ballot.rs`
 //!    that this ballot decides.
 //!
@@ -20,6 +20,7 @@ mod effort;
 mod executions;
 mod handlers;
 mod lists;
+mod open_world;
 mod prover;
 mod rules;
 mod safety;

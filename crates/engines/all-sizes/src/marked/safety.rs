@@ -6,9 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorate_threshold::voting::machine::Pattern;
 
 use super::alarm::Alarm;
-use super::duties::{Deeds, Duty, OpenWorld, Test, request_of};
+use super::duties::{Deeds, Duty};
 use super::effort::Result;
-use super::rules::{Rule, Rules, Stimulus, ThresholdId};
+use super::open_world::{OpenWorld, Test, request_of};
+use super::rules::{Counting, Rule, Rules, Stimulus, ThresholdId};
 use super::worlds::{Case, Drawer, Quorum, Runs, World, Worlds};
 
 /// A message and a threshold. A rule that handles the one and finds the other reached is decisive.
@@ -74,7 +75,8 @@ pub(super) fn prove_agreement(worlds: &Worlds<'_>) -> Result<Agreement> {
         let mixed = deeds.as_ref().and_then(|deeds| mixed_quorum(rules, deeds, &decisive));
         let alarm_in = |world: &World| match Vec::from_iter(world.decisions(rules))[..] {
             [first, second, ..] => {
-                Some(mixed.clone().unwrap_or(Alarm::TwoValues(threshold, [first, second])))
+                let cause = mixed.clone().or_else(|| uncounted_maximum(rules, world));
+                Some(cause.unwrap_or(Alarm::TwoValues(threshold, [first, second])))
             }
             _ => world.failure(rules).map(Alarm::Fails),
         };
@@ -105,6 +107,16 @@ fn mixed_quorum(rules: &Rules, deeds: &Deeds, decisive: &[Decisive]) -> Option<A
     let (votes, others): (Vec<_>, Vec<_>) =
         deliveries.iter().map(|(message, _)| *message).partition(is_vote);
     votes.first().filter(|_| !others.is_empty()).map(|vote| Alarm::MixedQuorum(*vote))
+}
+
+/// Returns the alarm for a world in which a dict that may be no quorum gives its highest entry.
+fn uncounted_maximum(rules: &Rules, world: &World) -> Option<Alarm> {
+    let is_uncounted = |counting: &Counting| match counting {
+        Counting::Selects(selection) => selection.reached.is_none(),
+        _ => false,
+    };
+    let mut all = world.rules(rules).flat_map(|rule| &rule.counting);
+    all.any(is_uncounted).then_some(Alarm::UncountedMaximum)
 }
 
 /// Returns a minimal set of decisive rules without which nothing is decided and nothing fails.

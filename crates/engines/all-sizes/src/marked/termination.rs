@@ -137,8 +137,8 @@ fn endless_turn(rules: &Rules, facts: &Facts, effort: &Effort<'_>) -> Result<Opt
             continue;
         }
 
-        // By lemma 2, late in a turn each new ballot is above all others. If that one is marked, the
-        // process is in the same early state, and follows a rule that draws c.
+        // By lemma 2, late in a turn each new ballot is above all others. If that one is marked,
+        // the process is in the same early state, and follows a rule that draws c.
         let mut alarm = Alarm::NeverTries(source);
         if rule.drawn.is_some() {
             let Some(end) = calm_ballots.undecided_end(source, rule.stimulus)? else { continue };

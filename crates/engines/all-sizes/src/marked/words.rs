@@ -115,7 +115,10 @@ impl<'a> Writer<'a> {
                 "and quorums of {} and of {} processes need not share one",
                 thresholds[threshold], thresholds[id]
             ),
-            None => "although all quorums intersect".into(),
+            None => "although all quorums intersect; check that votes and promises are durable, \
+                that a process counts only replies to its current request, and that a duplicate of \
+                a message does no harm"
+                .into(),
         }
     }
 
@@ -125,7 +128,8 @@ impl<'a> Writer<'a> {
         match *alarm {
             Alarm::Fails(ref text) => format!("a handler may fail: {text}"),
             Alarm::DecidesWithoutQuorum => "a process may decide before any set of voters for a \
-                ballot has reached a threshold; the proof needs ballots from ballot_above or epoch_above"
+                ballot has reached a threshold; the proof needs ballots from ballot_above or \
+                epoch_above"
                 .into(),
             Alarm::MixedQuorum(message) => format!(
                 "the voters that `{}` makes a quorum may have been counted in another ballot or \
@@ -138,11 +142,17 @@ impl<'a> Writer<'a> {
                 self.value(second),
                 self.intersection(threshold, facts)
             ),
+            Alarm::UncountedMaximum => {
+                "a handler takes the max of a dict by sender that may be no \
+                quorum; compare the len of that dict itself with the threshold"
+                    .into()
+            }
             Alarm::LeadsWithoutTerm => "a process may lead before it has a term; let it get one \
                 from epoch_above first"
                 .into(),
             Alarm::TwoLeaders(Some(threshold)) => {
-                format!("two processes may lead in one term, {}", self.intersection(threshold, facts))
+                let quorums = self.intersection(threshold, facts);
+                format!("two processes may lead in one term, {quorums}")
             }
             Alarm::TwoLeaders(None) => "a process may lead without having counted a quorum".into(),
             Alarm::NotProposed(value) => {
@@ -162,7 +172,8 @@ impl<'a> Writer<'a> {
                 self.state(state)
             ),
             Alarm::HasNoTimer(state) => format!(
-                "a process with `{}` may have an input, no decision and no timer",
+                "a process with `{}` may have an input, no decision and no timer; keep the \
+                 input on disk, and set a timer in start",
                 self.state(state)
             ),
             Alarm::BallotFails(state) => {
@@ -171,8 +182,7 @@ impl<'a> Writer<'a> {
                      `{}`",
                     self.state(state)
                 );
-                if let Some(id) = self.used_threshold(|id| !facts.is_available(id))
-                {
+                if let Some(id) = self.used_threshold(|id| !facts.is_available(id)) {
                     text += &format!("; n - f processes may be fewer than {}", thresholds[id]);
                 }
                 text
@@ -203,8 +213,8 @@ impl<'a> Writer<'a> {
         }
         let mut sentences = vec![format!(
             "Before any decision, a process counts a quorum of {} in some ballot. Let c be the \
-             lowest such ballot, and mark the members of that quorum.{deeds} Below, a and b are any \
-             ballots below c, and d and e any above it.",
+             lowest such ballot, and mark the members of that quorum.{deeds} Below, a and b are \
+             any ballots below c, and d and e any above it.",
             rules.thresholds[quorum.threshold]
         )];
         if let Some(election) = case.quorums.get(1) {

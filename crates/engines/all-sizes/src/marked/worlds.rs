@@ -4,16 +4,15 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeSet, VecDeque};
 
-use quorate_threshold::voting::machine::{Audience, Party};
+use quorate_threshold::voting::machine::Party;
 use rustc_hash::FxHashMap;
 
 use super::Few;
 use super::arithmetic::Facts;
-use super::duties::Duty;
+use super::duties::{Duty, Step};
 use super::effort::{Effort, Result};
 use super::rules::{
-    ContentId, Counting, Edge, Ending, Entries, MessageId, Numbered, Rule, RuleId, Rules, StateId,
-    ThresholdId,
+    ContentId, Counting, Edge, Ending, Entries, Numbered, Rule, RuleId, Rules, StateId, ThresholdId,
 };
 
 /// The most marked quorums of a case.
@@ -93,35 +92,6 @@ pub(super) struct Node {
     pub(super) state: StateId,
     /// The duties that this part has not yet done, with the bits of [`Kind`].
     pub(super) owes: Kind,
-}
-
-/// A step of some process, without regard to the quorums that it belongs to.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub(super) struct Step {
-    pub(super) is_owner: bool,
-    pub(super) source: StateId,
-    pub(super) rule: RuleId,
-    pub(super) target: StateId,
-    /// Whether the sender of its message is the owner. It is false if there is no message.
-    pub(super) is_sender_owner: bool,
-}
-
-impl Step {
-    /// Returns each message that the step sends, with whether the owner or another process gets it.
-    pub(super) fn deliveries(self, rule: &Rule) -> impl Iterator<Item = (MessageId, bool)> {
-        let reaches = move |audience, is_owner: bool| match audience {
-            Audience::Sender => is_owner == self.is_sender_owner,
-            Audience::Itself => is_owner == self.is_owner,
-            Audience::Others => !(is_owner && self.is_owner),
-            Audience::All => true,
-            Audience::Owner => is_owner,
-            Audience::NotOwner => !is_owner,
-        };
-        rule.sends.iter().flat_map(move |&(audience, message)| {
-            let receivers = [false, true].into_iter().filter(move |to| reaches(audience, *to));
-            receivers.map(move |is_owner| (message, is_owner))
-        })
-    }
 }
 
 #[derive(Default, Debug)]

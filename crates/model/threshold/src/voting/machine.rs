@@ -153,8 +153,8 @@ pub enum Question {
     Add(u8, Party),
     /// Does the same for a dict, and gives the process this entry.
     Insert(Dict, Party, Datum),
-    /// Asks for the `Content` of the entry that is the highest of a dict, which is not empty, in the
-    /// order with this number.
+    /// Asks for the `Content` of the entry that is the highest of a dict, which is not empty, in
+    /// the order with this number.
     Highest(Dict, u32),
     /// Asks for the `Truth` of whether a register has at least so many voters.
     HasAtLeast(u8, Threshold),

@@ -39,7 +39,8 @@ impl Vocabulary {
         self.meanings.get(word).is_some_and(|meaning| meaning.is_constant)
     }
 
-    /// Returns true if the name of a class does not tell whether its objects are of the class `base`.
+    /// Returns true if the name of a class does not tell whether its objects are of the class
+    /// `base`.
     pub(super) fn is_doubtful(&self, class: &str, base: &str) -> bool {
         let meaning = self.meanings.get(base);
         meaning.is_some_and(|meaning| meaning.doubtful.iter().any(|name| name == class))

@@ -124,8 +124,8 @@ struct Search<'a> {
     visit: &'a mut dyn FnMut(Action),
 }
 
-/// Calls `visit` at least once with each action that can happen. Idle ones are left out, because they
-/// reach nothing new.
+/// Calls `visit` at least once with each action that can happen. Idle ones are left out, because
+/// they reach nothing new.
 pub(super) fn explore(rules: &Rules, assumed: Assumptions<'_>, mut visit: impl FnMut(Action)) {
     let mut search = Search {
         rules,
@@ -324,7 +324,8 @@ impl<'a> Search<'a> {
             let members = &mut sets[set];
             match used {
                 Use::Recalls => {
-                    *members = smallvec::smallvec![u64::MAX; member_bit(Some(rules.entries.items.len()), None) / 64 + 1]
+                    let bits = member_bit(Some(rules.entries.items.len()), None);
+                    *members = Members::from_elem(u64::MAX, bits / 64 + 1);
                 }
                 Use::Adds { party, entry } => {
                     let own_marks = self.nodes.items[index].kind.is_marked;

@@ -7,47 +7,17 @@ use quorate_threshold::ThresholdFact;
 use quorate_threshold::voting::machine::{Answer, Event, Machine, VariableKind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::builder::{Builder, Outcome, Stock};
 use super::handlers::Handlers;
-use super::moves::{Outcome, Run};
-use super::rules::{Arithmetic, Arrow, Ending, MAIN, Message, Rules, Shape, State, Table, Trigger};
+use super::moves::Run;
+use super::rules::{Arithmetic, Arrow, Ending, MAIN, Rules, State, Table, Trigger};
 use super::step::Path;
 use super::voters::Use;
 use crate::marked::certificate::Certificate;
 
-/// The most states, messages and entries. The lists alone would not end the search, because any
+/// The most states. The lists alone would not end the search, because any
 /// number of patterns can have the same text.
 const STATES_MAX: usize = 2_000_000;
-const MESSAGES_MAX: usize = 10_000;
-const ENTRIES_MAX: usize = 2_000;
-
-/// Where a step gets data from that its state does not have.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Stock {
-    /// What other parts can read in a variable.
-    Contents(usize),
-    /// The entries of a family of dicts.
-    Entries(u32),
-}
-
-/// The outcomes of one trigger in one part, by the variables that were read.
-/// An outcome holds for each state that has the same contents in those, and the same voters.
-type Outcomes = Vec<(BTreeSet<usize>, FxHashMap<Vec<(usize, usize)>, Rc<Outcome>>)>;
-
-/// The search for the rules.
-pub(super) struct Builder<'a> {
-    pub(super) certificate: &'a Certificate,
-    pub(super) handlers: Handlers<'a>,
-    pub(super) rules: Rules,
-    /// The indices of the shapes or entries in each stock. `None` is an initial content.
-    pub(super) stocks: BTreeMap<Stock, BTreeSet<Option<usize>>>,
-    message_ids: FxHashMap<Shape, usize>,
-    outcomes: FxHashMap<(usize, Trigger), Outcomes>,
-
-    /// The jobs that have not been run, each of which is a state and a trigger.
-    jobs: Vec<(usize, Trigger)>,
-    /// The jobs that have been run, and have taken from a stock.
-    takers: Vec<(usize, Trigger, Rc<Outcome>)>,
-}
 
 /// Returns the rules of a machine, under the certificate's division into parts.
 pub(super) fn build(
@@ -169,41 +139,6 @@ impl Builder<'_> {
             }
         }
         self.jobs.extend(triggers.into_iter().map(|trigger| (id, trigger)));
-        Ok(id)
-    }
-
-    /// Returns the index of a message. If it is new, checks that it is listed and plans its steps.
-    pub(super) fn add_message(&mut self, shape: Shape) -> Result<usize, String> {
-        if let Some(id) = self.message_ids.get(&shape) {
-            return Ok(*id);
-        }
-        let id = self.rules.messages.len();
-        if id >= MESSAGES_MAX {
-            return Err("there are too many messages".into());
-        }
-
-        let text = self.handlers.text(&shape)?;
-        let home = self.certificate.messages.get(&text);
-        let home = home.ok_or_else(|| format!("the message {text} is not listed"))?;
-        let home = home.unwrap_or(self.certificate.parts.len());
-        for (index, state) in self.rules.states.items.iter().enumerate() {
-            if state.is_up && state.part == home {
-                self.jobs.push((index, Trigger::Message(id)));
-            }
-        }
-
-        self.message_ids.insert(shape.clone(), id);
-        self.rules.messages.push(Message { form: self.handlers.form(&shape), shape, home });
-        Ok(id)
-    }
-
-    /// Returns the index of an entry.
-    pub(super) fn add_entry(&mut self, family: u32, shape: Shape) -> Result<usize, String> {
-        let (id, _) = self.rules.entries.insert((family, shape));
-        if id >= ENTRIES_MAX {
-            return Err("there are too many entries".into());
-        }
-        self.stocks.entry(Stock::Entries(family)).or_default().insert(Some(id));
         Ok(id)
     }
 

@@ -4,6 +4,7 @@
 //! verifier has accepted them. The division into parts and the decisive rules are hints, which are
 //! sound whatever they are. The lists only bound the search.
 
+mod builder;
 mod calm;
 mod closure;
 mod handlers;
@@ -38,7 +39,8 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     let known = [&AGREEMENT[..], &VALIDITY, &NO_FAILURE, &others].concat();
     let own = machine.own_requirements();
 
-    // A requirement of the protocol's own may have the name of a standard one, and then replaces it.
+    // A requirement of the protocol's own may have the name of a standard one, and then replaces
+    // it.
     let (mut standard, mut leaderships) = (Vec::new(), Vec::new());
     for name in &theorem.requirements {
         match (0..).zip(&own).find(|(_, own)| own.name == *name) {

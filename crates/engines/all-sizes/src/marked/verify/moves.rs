@@ -1,11 +1,11 @@
 //! Turns all paths of one handler in one state into moves.
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use quorate_threshold::voting::machine::{Answer, Datum, Effects, Event, Question, Reply, Writes};
 
-use super::lists::{Builder, Stock};
+use super::builder::{Builder, Outcome, Stock};
 use super::rules::{Ending, MAIN, Move, Shape, State, Trigger};
 use super::step::Path;
 use super::voters::{EQUAL, GREATER, LESS, Size, Use, VoterLog};
@@ -14,16 +14,6 @@ use crate::marked::Few;
 /// The most answers in one step, and the most paths of one handler in one state.
 const ANSWERS_MAX: usize = 200;
 const PATHS_MAX: usize = 5_000_000;
-
-/// The moves of one trigger, and what they depend on.
-#[derive(Default)]
-pub(super) struct Outcome {
-    pub(super) moves: BTreeSet<usize>,
-    /// The variables of the part that were read.
-    pub(super) read: BTreeSet<usize>,
-    /// The stocks that answers were taken from, each with its size at the first time.
-    pub(super) stocks: BTreeMap<Stock, usize>,
-}
 
 /// Gives the ballots of a reply, which are ranks, the numbers of its path.
 struct Numbers(Vec<u64>);

@@ -72,8 +72,8 @@ pub(super) struct State {
     pub(super) is_up: bool,
     pub(super) has_input: bool,
     pub(super) has_decided: bool,
-    /// The variables that do not have their initial content, in ascending order, each with the index
-    /// of its shape. The sets of voters are numbered in that order.
+    /// The variables that do not have their initial content, in ascending order, each with the
+    /// index of its shape. The sets of voters are numbered in that order.
     pub(super) contents: Vec<(usize, usize)>,
 }
 
@@ -236,7 +236,8 @@ pub(super) struct Rules {
     pub(super) arrows: Vec<Vec<Arrow>>,
     /// The entries of all dicts.
     pub(super) entries: Table<(u32, Shape)>,
-    /// Each order with two entries, if a dict may have the first although the second is its highest.
+    /// Each order with two entries, if a dict may have the first although the second is its
+    /// highest.
     pub(super) at_most: FxHashSet<(u32, usize, usize)>,
 
     pub(super) variables: Vec<Variable>,

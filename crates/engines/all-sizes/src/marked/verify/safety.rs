@@ -57,7 +57,10 @@ pub(super) fn check_decisions(
     }
     let decisive_use = |step: &Move| {
         let message = step.message()?;
-        let is_decisive = |(_, used): &(usize, Use)| matches!(used, Use::Reaches { threshold } if deciding[message].contains(threshold));
+        let is_decisive = |(_, used): &(usize, Use)| match used {
+            Use::Reaches { threshold } => deciding[message].contains(threshold),
+            _ => false,
+        };
         let index = step.log.uses.iter().position(is_decisive)?;
         Some((index, rules.messages[message].shape.highest()))
     };

@@ -1,7 +1,7 @@
 //! Runs one handler with every answer to each of its questions.
 //!
-//! The ballots of a path are numbered 2, 4, 6 and so on, and c is one of those numbers. A new ballot
-//! gets a known number or an odd one, and then all are numbered again.
+//! The ballots of a path are numbered 2, 4, 6 and so on, and c is one of those numbers. A new
+//! ballot gets a known number or an odd one, and then all are numbered again.
 
 use std::cmp::Ordering;
 
@@ -119,8 +119,9 @@ impl Path {
         (copy.event, copy.answers)
     }
 
-    /// Returns a text that tells the [ranked](Self::ranked) path from all others of one machine. The
-    /// pattern of a datum gives the lengths of its lists, and a question gives the kind of its answer.
+    /// Returns a text that tells the [ranked](Self::ranked) path from all others of one machine.
+    /// The pattern of a datum gives the lengths of its lists, and a question gives the kind of its
+    /// answer.
     pub(super) fn signature(&self, numbers: &[u64]) -> Vec<u64> {
         let mut words = Vec::with_capacity(32);
         words.extend(match self.event {
