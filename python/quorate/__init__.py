@@ -24,6 +24,7 @@ from quorate._api.ballots import Ballot
 from quorate._api.classes import Inbox, Protocol, Rounds, Service, durable
 from quorate._api.counts import Count, Votes
 from quorate._api.instants import Clocks, Instant
+from quorate._api.logs import Entries, Indices, Log
 from quorate._api.roles import action, parameter, role
 from quorate._api.threshold import ThresholdRounds
 from quorate._api.values import ABORT, ATTACK, COMMIT, RETREAT, Message, Process, Signed, Value
@@ -74,14 +75,17 @@ __all__ = [
     "CheckOptions",
     "Clocks",
     "Count",
+    "Entries",
     "Error",
     "EventOptions",
     "FileError",
     "Grade",
     "Inbox",
+    "Indices",
     "Instant",
     "InternalError",
     "JudgeOptions",
+    "Log",
     "Message",
     "ModelOptions",
     "OutputOptions",

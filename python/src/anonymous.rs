@@ -20,6 +20,7 @@ struct PythonMachine {
     session: Arc<Session>,
     machine: Py<PyAny>,
     value_count: u8,
+    has_log: bool,
     own_requirements: Vec<OwnRequirement>,
 }
 
@@ -44,6 +45,10 @@ impl Machine for PythonMachine {
         self.value_count
     }
 
+    fn has_log(&self) -> bool {
+        self.has_log
+    }
+
     fn own_requirements(&self) -> Vec<OwnRequirement> {
         self.own_requirements.clone()
     }
@@ -62,8 +67,15 @@ impl Machine for PythonMachine {
         serde_json::from_str(&text).expect("the reply is a `Result`")
     }
 
-    fn describe(&mut self, pattern: Pattern, ballots: &[&str], names: &[bool]) -> String {
-        self.call("describe", &serde_json::json!([pattern, ballots, names])).unwrap_or_default()
+    fn describe(
+        &mut self,
+        pattern: Pattern,
+        ballots: &[&str],
+        names: &[bool],
+        logs: &[String],
+    ) -> String {
+        self.call("describe", &serde_json::json!([pattern, ballots, names, logs]))
+            .unwrap_or_default()
     }
 }
 
@@ -85,13 +97,15 @@ pub(crate) fn anonymous_code(session: Arc<Session>, make: Py<PyAny>, own: &str) 
                 return Ok(Err(why));
             }
             let takes_inputs: bool = made.getattr("takes_inputs")?.extract()?;
-            Ok(Ok((made.unbind(), takes_inputs)))
+            let has_log: bool = made.getattr("has_log")?.extract()?;
+            Ok(Ok((made.unbind(), takes_inputs, has_log)))
         });
-        let (machine, takes_inputs) = made.ok_or(STOPPED)??;
+        let (machine, takes_inputs, has_log) = made.ok_or(STOPPED)??;
         Ok(Box::new(PythonMachine {
             session: Arc::clone(&session),
             machine,
             value_count: if takes_inputs { value_count } else { 0 },
+            has_log,
             own_requirements: own.clone(),
         }))
     };

@@ -11,7 +11,7 @@ import collections
 import dataclasses
 import types
 from collections.abc import Callable, Iterable, Mapping, Sequence, ValuesView
-from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, TypeVar, overload
 
 from quorate._api.ballots import Ballot
 from quorate._api.instants import (
@@ -19,6 +19,7 @@ from quorate._api.instants import (
     Duration,
     Instant,
 )
+from quorate._api.logs import Entries
 from quorate._api.problems import PROBLEMS, as_value
 from quorate._api.remote_calls import WAITING
 from quorate._api.step import READS_INBOX, READS_ME, READS_P0, READS_VALUES, SENDERS_WITH_BITS, Step
@@ -478,12 +479,26 @@ class Protocol(Base):
         step = self._quorate
         step.output("deliver", (step.process(sender), _count(number, 16), as_value(value)))
 
-    def apply(self, slot: int, command: tuple[int, int, int] | None) -> None:
-        """Applies a slot of a replicated log, counted from 1.
+    @overload
+    def apply(self, slot: Entries) -> None: ...
+
+    @overload
+    def apply(self, slot: int, command: tuple[int, int, int] | None) -> None: ...
+
+    def apply(self, slot: Any, command: Any = ...) -> None:
+        """Applies a slot of a replicated log, counted from 1, or each entry of a slice of a `Log`.
 
         `command` is `(client, number, value)` for the `number`-th input of the process `client`,
-        or `None` for an empty slot.
+        or `None` for an empty slot. A slice has its own commands, as in
+        `self.apply(self.log[self.commit_index : index])`.
         """
+        if command is ...:
+            if type(slot) is not Entries:
+                raise TypeError("apply takes a slot and its command, or a slice of a q.Log")
+            for index, (_, stored) in enumerate(slot, slot.prev_index + 1):
+                Protocol.apply(self, index, stored)
+            return
+
         step = self._quorate
         entry: tuple[Any, ...] = ()
         if command is not None:

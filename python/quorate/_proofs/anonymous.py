@@ -22,6 +22,8 @@ from quorate._api.values import Value
 from quorate._design.design import Design
 from quorate._proofs import maxima
 from quorate._proofs.claims import Agreement, claims_of
+from quorate._proofs.indices import Index
+from quorate._proofs.logs import Chain, Slice, Table
 from quorate._proofs.patterns import UNSET, Datum, Envelope, Patterns, Seen, ballot_of
 from quorate._proofs.stand_ins import (
     EACH,
@@ -33,7 +35,13 @@ from quorate._proofs.stand_ins import (
     Number,
     dialogue,
 )
-from quorate._proofs.syntax import assigns_new_dict, check_loop, dicts_by_sender, holders_of_literal
+from quorate._proofs.syntax import (
+    assigns_new_dict,
+    check_loop,
+    counters,
+    dicts_by_sender,
+    holders_of_literal,
+)
 from quorate._proofs.voters import Reports, Voters, number_of
 from quorate._source.places import Place, caller
 
@@ -56,6 +64,8 @@ class Program:
         self.parameters = {id(design.constants[name]): value for name, value in settings.items()}
         self.claims = claims_of(design)
         self.dicts_by_sender = dicts_by_sender(design.inspection.functions)
+        self.has_log = design.problem.name == "replicated-log"
+        self.counters = counters(design.inspection.functions) if self.has_log else set()
         self.patterns = Patterns()
         self.unset = self.patterns.datum(UNSET, "nothing")
 
@@ -66,7 +76,7 @@ class Program:
 
         #: What the source has shown of the loops over processes, of the literals and the new dicts
         #: that go into attributes, and of the calls of `values()`.
-        self.plain_loops: set[Place] = set()
+        self.plain_loops: dict[Place, set[str]] = {}
         self.holders: dict[_Site, set[str]] = {}
         self.new_dicts: dict[_Site, bool] = {}
         self.order_indices: dict[_Site, int] = {}
@@ -85,10 +95,15 @@ class Program:
             for name in design.variables:
                 if not isinstance(getattr(role.cls, name, None), property | Constant):
                     kind = "Durable" if name in role.first_values else "Volatile"
-                    indices[name] = self.declare(
-                        prefix + name, kind, role.first_values.get(name, UNSET)
-                    )
+                    first = self.widened(name, role.first_values.get(name, UNSET))
+                    indices[name] = self.declare(prefix + name, kind, first)
             self.attributes.append(indices)
+
+    def widened(self, name: str, content: object) -> object:
+        """Returns any number in the place of a counter, which would have ever new values."""
+        if name in self.counters and type(content) is int:
+            return Index._unknown(0 <= content < 2**16)
+        return content
 
     def declare(self, name: str, kind: str, first: object = UNSET) -> int:
         """Adds a variable, and returns its index."""
@@ -102,7 +117,7 @@ class Program:
             if known == name:
                 return index
 
-        index = self.declare(f"timer {self.patterns.text(name['pattern'], [], [])}", "Timer")
+        index = self.declare(f"timer {self.patterns.text(name['pattern'], [], [], [])}", "Timer")
         self.timers[index] = name
         return index
 
@@ -138,6 +153,7 @@ class Step:
         self.writes: dict[int, Datum] = {}
         self.sends: list[tuple[str, Datum]] = []
         self.decisions: list[int] = []
+        self.applied: list[int] = []
         #: The audience of the loop over processes that is running.
         self.audience_of_each: str | None = None
         #: The name and the line of the first exception that a stand-in may have caused.
@@ -206,7 +222,7 @@ class Step:
     def stand_in(self, name: str, content: Any, frame: types.FrameType) -> Any:
         """Returns what an attribute gets in place of the content that a frame assigns to it."""
         if type(content) not in (set, dict) or len(content) > 1:
-            return content
+            return self.program.widened(name, content)
 
         # Only `_may_hash` can have let a name into a real set or dict.
         if content and type(member := next(iter(content))) is Number:
@@ -267,9 +283,15 @@ class Step:
         """Returns the iterator of a loop over processes, whose one round stands for all."""
         place = frame.f_code.co_filename, frame.f_lineno
         if place not in self.program.plain_loops:
-            check_loop(frame)
-        self.program.plain_loops.add(place)
+            self.program.plain_loops[place] = check_loop(frame)
         self.dialogue.check_outside_loop()
+
+        # A subscript of anything else may have an effect, such as a new key in a `defaultdict`.
+        for name in sorted(self.program.plain_loops[place]):
+            is_variable = name in self.program.attributes[self.role]
+            if not is_variable or type(self.read(name)) not in (Chain, Table):
+                why = f"looks into self.{name} in a loop over processes; write self.broadcast"
+                self.dialogue.refuse(f"{why}, or keep an index for each in q.Indices()", place)
 
         # A property, or a `send` of the user, could count the rounds.
         def refuse_own_code(called: types.FrameType, event: str, _: object) -> None:
@@ -354,6 +376,7 @@ class Step:
             "sends": self.sends,
             "decisions": self.decisions,
             "votes": [],
+            "applied": self.applied,
         }
 
 
@@ -470,6 +493,9 @@ class _Anonymous(Protocol):
             step.add_output(value)
             return
 
+        if step.program.has_log:
+            step.dialogue.refuse("calls decide, although its problem is a log; call apply")
+
         decided = as_value(value)
         if decided is None or decided >= step.program.values:
             step.dialogue.fail(f"{decided} is decided, which cannot be proposed")
@@ -481,6 +507,16 @@ class _Anonymous(Protocol):
         if not step.program.design.problem.is_own:
             step.dialogue.refuse("calls output, although its problem has decisions; call decide")
         step.add_output(value)
+
+    def apply(self, slot: object, command: object = ...) -> None:
+        step = _step(self)
+        step.dialogue.check_outside_loop()
+        if type(slot) is not Slice or command is not ...:
+            step.dialogue.refuse(
+                "applies a single slot; apply a slice of a q.Log, as in "
+                "self.apply(self.log[self.commit_index : index])"
+            )
+        step.applied.append(slot._chain)
 
 
 def lazy_subclass(cls: type, names: Iterable[str]) -> type:

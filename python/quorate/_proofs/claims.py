@@ -50,7 +50,7 @@ Claim = Agreement | OneLeader
 
 def claims_of(design: Design) -> list[Claim]:
     """Returns a claim for each invariant that follows from one."""
-    if design.in_rounds or design.problem.name not in ("consensus", "unspecified"):
+    if design.in_rounds or design.problem.name not in ("consensus", "replicated-log", "unspecified"):
         return []
     return [claim for predicate in design.predicates if (claim := _claim(design, predicate))]
 
@@ -79,7 +79,7 @@ def _claim(design: Design, predicate: Predicate) -> Claim | None:
 
     parameters = list(predicate.parameters[function])
     if parameters == ["outputs"] and not steps and _ONE_OUTPUT.fullmatch(ast.unparse(test)):
-        return Agreement(predicate.name)
+        return None if design.problem.name == "replicated-log" else Agreement(predicate.name)
 
     # The disk of a process before its first boot has been through no step.
     if parameters == ["processes"] and len(steps) == 1 and not predicate.view.sees_disks:

@@ -14,15 +14,17 @@ import json
 import sys
 import traceback
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NoReturn
 
 from quorate._api.ballots import Ballot, hiding_numbers
+from quorate._api.logs import Indices, Log, replacing_logs
 from quorate._api.roles import Constant
 from quorate._api.values import Value
 from quorate._design.design import Design
 from quorate._errors import Cancelled, ProtocolError
 from quorate._proofs.anonymous import Program, Step, lazy_subclass
 from quorate._proofs.claims import OneLeader, claims_of
+from quorate._proofs.logs import Chain, Table
 from quorate._proofs.patterns import UNSET, Envelope
 from quorate._proofs.stand_ins import ME, SENDER, Dialogue, Interrupted, Name, Number, dialogue
 from quorate._proofs.syntax import line_of_identity_test
@@ -36,6 +38,8 @@ _CATCHING = ("PUSH_EXC_INFO", "SETUP_FINALLY", "SETUP_WITH")
 #: The methods that `lazy_subclass` replaces, so that those of the user would never run.
 _ATTRIBUTE_HOOKS = ("__getattribute__", "__setattr__", "__delattr__")
 
+_LOG_WITHOUT_PROBLEM = 'a class with a q.Log or a q.Indices needs problem = "replicated-log"'
+
 
 def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | str:
     """Returns the machine of a class, or a clause that says why it can have none."""
@@ -45,6 +49,13 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
         return "it has no on_input"
     if not design.variables or design.inspection.needs_exact_types:
         return "it inspects itself or its data, as with type(x); use plain attributes"
+
+    first_values = [first for role in design.all_roles for first in role.first_values.values()]
+    has_durable_log = any(type(first) is Log for first in first_values)
+    if design.problem.name != "replicated-log" and has_durable_log:
+        return _LOG_WITHOUT_PROBLEM
+    if design.problem.name == "replicated-log" and not has_durable_log and not _makes_log(design):
+        return "it has no q.Log; keep the entries in one, as in log = q.durable(q.Log())"
 
     for cls in design.classes:
         for name in _ATTRIBUTE_HOOKS:
@@ -70,6 +81,14 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
         return str((dialogue().interruption or {})["Refuses"])
 
 
+def _makes_log(design: Design) -> bool:
+    return any("Log" in function.__code__.co_names for function in design.inspection.functions)
+
+
+def _refuse_log(*_: object) -> NoReturn:
+    dialogue().refuse(f"has no replicated log, but {_LOG_WITHOUT_PROBLEM}")
+
+
 def own_requirements(design: Design) -> str:
     """Returns the own requirements of the machines of a class."""
     claims = claims_of(design)
@@ -89,9 +108,14 @@ class Machine:
             for role, attributes in zip(design.all_roles, self.program.attributes, strict=True)
         ]
 
-        #: Whether the prover gives each process its one input. With a problem of one's own there
-        #: may be any number of them, so a timer that always runs stands for those.
-        self.takes_inputs = not design.problem.is_own
+        self.has_log = self.program.has_log
+        self._makers: dict[type, Any] = {Log: Chain._of, Indices: Table._new}
+        if not self.has_log:
+            self._makers = dict.fromkeys(self._makers, _refuse_log)
+
+        #: Whether the prover gives each process its one input. With a log or a problem of one's own
+        #: there may be any number of them, so a timer that always runs stands for those.
+        self.takes_inputs = not (design.problem.is_own or self.has_log)
         self._requests = None if self.takes_inputs else self.program.declare("requests", "Timer")
 
         #: Whether the user's code has a `try` or a `with`. Only then is a step traced for them.
@@ -145,7 +169,7 @@ class Machine:
         reply: dict[str, Any] = {}
         try:
             process = self._process(step)
-            with hiding_numbers(), self._with_stand_ins(step):
+            with hiding_numbers(), replacing_logs(self._makers), self._with_stand_ins(step):
                 self._call_handler(step, process, event)
             if object.__getattribute__(process, "__dict__"):
                 step.dialogue.refuse("a handler sets an attribute past its class; assign it")
@@ -212,10 +236,11 @@ class Machine:
 
     def _leads(self, step: Step, process: object, writes: list[Any]) -> list[tuple[int, int]]:
         """Returns each term that the process may have come to lead, with the index of its claim."""
-        # A set of voters changes in place, and one name may replace another, without a write.
+        # A set of voters changes in place, and one name or counter may replace another, without a
+        # write.
         written = {variable for variable, _ in writes}
         for name, datum in step.given.items():
-            if datum["voters"] or datum["names"]:
+            if datum["voters"] or datum["names"] or self.has_log:
                 written.add(step.index_of(name))
 
         indices = self.program.attributes[0]

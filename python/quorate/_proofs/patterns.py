@@ -1,8 +1,8 @@
 """Translates between a class's data and the patterns of the proof for all sizes and ballots.
 
 A *shape* is an immutable copy of some data, in which each ballot is replaced by its rank, and each
-name and set of voters by a placeholder. A *pattern* is the number of a shape. A *datum* is a
-pattern with what the prover knows of those ballots, names and sets, as `machine.rs` defines it.
+name, set of voters, log and index by a placeholder. A *pattern* is the number of a shape. A *datum* is a
+pattern with what the prover knows of those, as `machine.rs` defines it.
 """
 
 from __future__ import annotations
@@ -16,8 +16,11 @@ from fractions import Fraction
 from typing import Any, NamedTuple, NoReturn
 
 from quorate._api.ballots import HIDDEN, Ballot, ballot_with_key
+from quorate._api.logs import Indices, Log
 from quorate._api.values import Process, Value
 from quorate._freezing.objects import has_equality, slots_of
+from quorate._proofs.indices import Index
+from quorate._proofs.logs import Chain, Slice, Table
 from quorate._proofs.stand_ins import COUNT, EACH, ME, Name, Number, dialogue
 from quorate._proofs.voters import Entries, Reports, SetsByBallot, Voters, ballot_in, number_of
 from quorate._source.places import Place, is_library
@@ -70,6 +73,7 @@ class _Freezer:
         self.ballots: set[int] = set()
         self.names: list[bool] = []
         self.registers: list[int] = []
+        self.handles: list[int] = []
 
     def _refuse(self, why: str) -> NoReturn:
         dialogue().refuse(f"has {why}".format(self._what), self._place)
@@ -96,6 +100,10 @@ class _Freezer:
             return self._reports(thing)
         if kind is SetsByBallot:
             return self._sets_by_ballot(thing, thing)
+        if kind in (Index, Slice, Chain, Log):
+            return self._of_log(thing)
+        if kind in (Table, Indices):
+            return self._table(thing)
         if kind is frozenset:
             self._refuse("a frozenset in {}; count senders with voters = set() and voters.add")
         if kind is Ballot:
@@ -175,6 +183,29 @@ class _Freezer:
         self.registers.append(reports._register)
         return "reports", reports._family
 
+    def _of_log(self, thing: Any) -> Shape:
+        kind = type(thing)
+        if kind is Index and thing._handle is None:
+            return "any number", thing._is_natural
+
+        if kind in (Chain, Log):
+            self._note_mutable(thing)
+        if kind is Log and thing:
+            self._refuse("a log in {} that has entries before the run; begin with q.Log()")
+        if kind is Log or (kind is Chain and thing._chain is None):
+            return ("empty log",)
+
+        self.handles.append(thing._handle if kind is Index else thing._chain)
+        return "handle", kind
+
+    def _table(self, table: Any) -> Shape:
+        if self._seen is None or type(table) is Indices:
+            self._refuse("a q.Indices in {}; make it in a handler, and keep it in memory")
+        self._note_mutable(table)
+        if table._register is not None:
+            self.registers.append(table._register)
+        return "table", table._register is not None
+
     def _sets_by_ballot(self, original: object, by_ballot: SetsByBallot) -> Shape:
         if self._seen is None:
             self._refuse("sets of senders in {}; send only that the quorum is complete")
@@ -227,6 +258,7 @@ class _Parts(NamedTuple):
     ballots: list[int]
     names: Iterator[bool]
     registers: Iterator[int]
+    handles: Iterator[int]
     entries: Entries | None
 
 
@@ -252,6 +284,14 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
             reports = Reports._empty(family, given.entries)
             reports._register = next(given.registers)
             return reports
+        case "any number", is_natural:
+            return Index._unknown(is_natural)
+        case ("empty log",):
+            return Chain._of(None)
+        case "handle", stand_in:
+            return stand_in._of(next(given.handles))
+        case "table", has_register:
+            return Table._of(next(given.registers) if has_register else None)
 
     tag, kind, shapes = shape
     parts = [_thawed(part, given) for part in shapes]
@@ -270,7 +310,7 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
     return record
 
 
-def _text(shape: Shape, ballots: list[str], names: Iterator[bool]) -> str:
+def _text(shape: Shape, ballots: list[str], names: Iterator[bool], logs: Iterator[str]) -> str:
     match shape:
         case "atom", _, atom:
             return str(atom) if isinstance(atom, enum.Enum) else repr(atom)
@@ -288,15 +328,26 @@ def _text(shape: Shape, ballots: list[str], names: Iterator[bool]) -> str:
             return "{...}"
         case "reports", _:
             return "{...: ...}"
+        case "any number", is_natural:
+            return "<a count>" if is_natural else "<a number>"
+        case ("empty log",):
+            return "Log()"
+        case "handle", stand_in:
+            return {Index: "{}", Slice: "Entries({})", Chain: "Log({})"}[stand_in].format(next(logs))
+        case "table", has_register:
+            return "Indices()" if has_register else "Indices(...)"
+
+    def text(part: Shape) -> str:
+        return _text(part, ballots, names, logs)
 
     tag, kind, shapes = shape
     if tag in ("dict", "sets by ballot"):
-        pairs = [": ".join(_text(part, ballots, names) for part in pair) for _, _, pair in shapes]
+        pairs = [": ".join(map(text, pair)) for _, _, pair in shapes]
         if tag != "dict":
             pairs.append("...")
         return f"{{{', '.join(pairs)}}}"
 
-    parts = [_text(part, ballots, names) for part in shapes]
+    parts = list(map(text, shapes))
     if kind is Envelope:
         return f"{parts[2]} from {shapes[0][2]} to {shapes[1][2]}"
     if tag == "list":
@@ -334,13 +385,15 @@ class Patterns:
             "ballots": ballots,
             "names": freezer.names,
             "voters": freezer.registers,
+            "logs": freezer.handles,
         }
 
     def data(self, datum: Datum, entries: Entries | None = None) -> Any:
         """Returns new objects for a datum. That of an attribute needs the `entries` of its step."""
-        given = _Parts([0, *datum["ballots"]], iter(datum["names"]), iter(datum["voters"]), entries)
+        names, registers, handles = (iter(datum[key]) for key in ("names", "voters", "logs"))
+        given = _Parts([0, *datum["ballots"]], names, registers, handles, entries)
         return _thawed(self._shapes[datum["pattern"]], given)
 
-    def text(self, pattern: int, ballots: list[str], names: list[bool]) -> str:
-        """Returns a pattern as Python writes it, with these texts for its ballots."""
-        return _text(self._shapes[pattern], ["none", *ballots], iter(names))
+    def text(self, pattern: int, ballots: list[str], names: list[bool], logs: list[str]) -> str:
+        """Returns a pattern as Python writes it, with these texts for its ballots and logs."""
+        return _text(self._shapes[pattern], ["none", *ballots], iter(names), iter(logs))

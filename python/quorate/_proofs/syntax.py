@@ -22,7 +22,7 @@ from quorate._source.files_and_cells import Definition, MissingSource, definitio
 #: round would not.
 _PLAIN_NODES = (
     *(ast.Name, ast.Constant, ast.Attribute, ast.Load, ast.keyword),
-    *(ast.Tuple, ast.List, ast.Dict),
+    *(ast.Tuple, ast.List, ast.Dict, ast.Slice, ast.Add, ast.Sub),
 )
 
 
@@ -60,8 +60,11 @@ def line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int |
     return None
 
 
-def check_loop(frame: types.FrameType) -> None:
-    """Refuses a frame, unless it begins a loop over processes that leaves no trace but messages."""
+def check_loop(frame: types.FrameType) -> set[str]:
+    """Refuses a frame, unless it begins a loop over processes that leaves no trace but messages.
+
+    That also needs the attributes which are returned to be logs or tables of indices.
+    """
     file = frame.f_code.co_filename
     function, loop = _loop_at(file, frame.f_lineno)
     if not (function and loop and _only_sends(loop, frame.f_globals)):
@@ -85,6 +88,17 @@ def check_loop(frame: types.FrameType) -> None:
             if node.id == variable or reads_all_variables:
                 why = f"may use {variable} outside its loop over processes; write self.broadcast"
                 dialogue().refuse(why, (file, node.lineno))
+    return {name for node in ast.walk(loop) if (name := _attribute_looked_into(node))}
+
+
+def _attribute_looked_into(node: ast.AST) -> str | None:
+    """Returns the name of the attribute in `self.name[...]` or `len(self.name)`."""
+    match node:
+        case ast.Subscript(ast.Attribute(ast.Name("self"), name)):
+            return name
+        case ast.Call(ast.Name("len"), [ast.Attribute(ast.Name("self"), name)], []):
+            return name
+    return None
 
 
 def _loop_at(file: str, line: int) -> tuple[ast.FunctionDef | None, ast.For | None]:
@@ -105,7 +119,7 @@ def _loop_at(file: str, line: int) -> tuple[ast.FunctionDef | None, ast.For | No
 
 
 def _only_sends(loop: ast.For, module: dict[str, Any]) -> bool:
-    """Returns true for a loop over processes that sends each the same messages."""
+    """Returns true for a loop over processes that does nothing but send to each."""
     if ast.unparse(loop.iter) not in ("self.others", "range(self.n)") or loop.orelse:
         return False
     return all(_is_send(line, ast.unparse(loop.target), module) for line in loop.body)
@@ -121,6 +135,8 @@ def _is_send(statement: ast.stmt, receiver: str, module: dict[str, Any]) -> bool
             return False
 
     for node in ast.walk(message):
+        if _attribute_looked_into(node) or _is_shifted_index(node):
+            continue
         if isinstance(node, ast.Call):
             cls = module.get(ast.unparse(node.func))
             if not dataclasses.is_dataclass(cls) and not hasattr(cls, "_fields"):
@@ -128,6 +144,14 @@ def _is_send(statement: ast.stmt, receiver: str, module: dict[str, Any]) -> bool
         elif not isinstance(node, _PLAIN_NODES):
             return False
     return True
+
+
+def _is_shifted_index(node: ast.AST) -> bool:
+    """Returns true for an expression such as `self.next_index[peer] - 1`."""
+    match node:
+        case ast.BinOp(index, ast.Add() | ast.Sub(), ast.Constant(int())):
+            return _attribute_looked_into(index) is not None
+    return False
 
 
 def nodes_of_file(file: str) -> Iterator[ast.AST]:
@@ -216,15 +240,31 @@ def is_builtin(name: str, frame: types.FrameType) -> bool:
     return name not in frame.f_globals and name not in local_names(frame.f_code)
 
 
-def dicts_by_sender(functions: Iterable[types.FunctionType]) -> set[str]:
-    """Returns the attributes that seem to be dicts by sender. A wrong guess costs the proof."""
+def _definitions(functions: Iterable[types.FunctionType]) -> list[Definition]:
     definitions = []
     for function in functions:
         with contextlib.suppress(MissingSource):
             definitions.append(definition_of(function))
+    return list(filter(None, definitions))
 
+
+def counters(functions: Iterable[types.FunctionType]) -> set[str]:
+    """Returns the attributes that seem to be counted up. A wrong guess costs the proof."""
     names = set()
-    for definition, senders in _senders(list(filter(None, definitions))).items():
+    for definition in _definitions(functions):
+        for node in ast.walk(definition):
+            match node:
+                case ast.AugAssign(ast.Attribute(_, name), ast.Add()):
+                    names.add(name)
+                case ast.Assign([ast.Attribute(_, name)], ast.BinOp(ast.Attribute(_, same))):
+                    names.update({name} & {same})
+    return names
+
+
+def dicts_by_sender(functions: Iterable[types.FunctionType]) -> set[str]:
+    """Returns the attributes that seem to be dicts by sender. A wrong guess costs the proof."""
+    names = set()
+    for definition, senders in _senders(_definitions(functions)).items():
         for node in ast.walk(definition):
             match node:
                 case ast.Subscript(ast.Attribute(_, name), key, ast.Store()):

@@ -16,6 +16,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any, NoReturn, Protocol
 
 from quorate._api.ballots import Ballot
+from quorate._proofs.logs import Chain, Slice
 from quorate._proofs.stand_ins import COUNT, PARTIES, Number, dialogue, is_short
 from quorate._source.files_and_cells import is_generated
 
@@ -264,4 +265,6 @@ def length(thing: Any) -> Any:
     """Stands in for `len`."""
     if type(thing) in (Voters, Reports):
         return Number({COUNT: 1}, counted=(thing, thing._version))
+    if type(thing) in (Chain, Slice):
+        return thing._length()
     return len(thing)

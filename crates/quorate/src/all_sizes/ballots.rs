@@ -12,7 +12,7 @@ use quorate_all_sizes::marked::{self, Obstacle, Proof, Prover};
 use quorate_all_sizes::{FaultKind, Lemma, Sizes, Theorem};
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Group, Inputs, Links, Problem as _};
-use quorate_problems::Consensus;
+use quorate_problems::{Consensus, ReplicatedLog};
 use quorate_simulator::catch_panics;
 use quorate_threshold::voting::machine::Machine;
 use serde::Deserialize;
@@ -179,9 +179,10 @@ impl<'a> Attempt<'a> {
                 one size with `n` and `f`");
         }
         let descriptor = &experiment.descriptor;
-        if descriptor.problem != Consensus::NAME && own_requirements(experiment).is_empty() {
+        let is_known = descriptor.problem == Consensus::NAME || has_log(experiment);
+        if !is_known && own_requirements(experiment).is_empty() {
             refuse!(
-                "a proof for all sizes and ballots covers only consensus on one value and one \
+                "a proof for all sizes and ballots covers only consensus, replicated logs and one \
                  leader in a term, and {} solves another problem: give it one of the invariants in \
                  docs/reference/unbounded-proofs.md, as a class with roles needs, or for one size \
                  and all ballots take `rounds = any`",
@@ -377,6 +378,10 @@ fn covers_termination(experiment: &Experiment) -> bool {
         && reach::covers_liveness(experiment)
 }
 
+fn has_log(experiment: &Experiment) -> bool {
+    experiment.descriptor.problem == <ReplicatedLog>::NAME
+}
+
 fn own_requirements(experiment: &Experiment) -> &[String] {
     experiment.code.anonymous.as_ref().map_or(&[], |code| &code.own_requirements)
 }
@@ -389,5 +394,6 @@ fn is_covered(experiment: &Experiment, required: &Required) -> bool {
     if required.name == TERMINATION && !covers_termination(experiment) {
         return false;
     }
-    marked::is_covered(required.name) && (!required.is_own || is_no_panic(required.name))
+    marked::is_covered(required.name, has_log(experiment))
+        && (!required.is_own || is_no_panic(required.name))
 }

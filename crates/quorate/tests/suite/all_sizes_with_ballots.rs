@@ -261,7 +261,7 @@ fn a_certificate_is_accepted_only_as_it_was_written() -> Result<()> {
         &|file| file["all_sizes"]["theorem"]["has_restarts"] = json!(false),
         &|file| file["all_sizes"]["theorem"]["requirements"] = json!(["integrity"]),
         &|file| drop(file["all_sizes"]["parts"][0]["states"].as_array_mut().map(Vec::pop)),
-        &|file| file["all_sizes"]["messages"]["prepare b1"] = json!(null),
+        &|file| file["all_sizes"]["messages"]["prepare b"] = json!(null),
         &|file| file["question"]["set"] = json!({"quorum": "n/2"}),
     ])?;
 

@@ -21,6 +21,22 @@ pub(super) enum Alarm {
     /// Two processes may lead in one term, although one has found a quorum of this threshold.
     TwoLeaders(Option<ThresholdId>),
 
+    /// Two processes may append in one term, although one has found a quorum of this threshold.
+    TwoAppenders(Option<ThresholdId>),
+    /// One process may append twice at the same index in one term.
+    AppendsAgain,
+    /// An entry may be applied although no quorum is known to have it.
+    AppliesWithoutQuorum,
+    /// Copies of an entry may be counted in a later term than its own.
+    CommitsEarlierTerm,
+    /// This message may be counted as a copy of an entry that it does not confirm.
+    CountsAsCopy(MessageId),
+    /// A later leader may lack an entry of which a quorum of this threshold has a copy. It may have
+    /// counted this vote, which names no log.
+    IncompleteLeader(ThresholdId, Option<MessageId>),
+    /// Another entry may be applied, although each later leader has the first.
+    AppliesOtherEntry,
+
     /// Termination is not proved for several roles.
     HasRoles,
     /// A step on this message draws a ballot.

@@ -254,7 +254,7 @@ impl<'a> CalmBallots<'a> {
                             is_excused = registers[usize::from(register)];
                         }
                     }
-                    Counting::Selects(_) => {}
+                    Counting::Selects(_) | Counting::Replicated(..) => {}
                 }
             }
 

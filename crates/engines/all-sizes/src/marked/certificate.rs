@@ -17,6 +17,9 @@ pub const DATUM_BALLOTS_MAX: usize = 4;
 /// The names of the ballots in the form of a message, in ascending order.
 pub const FORM_NAMES: [&str; DATUM_BALLOTS_MAX] = ["b1", "b2", "b3", "b4"];
 
+/// The text of a log or an index in the form of a message.
+pub const FORM_LOG: &str = "...";
+
 /// Returns the names of the ballots of a datum, of which so many are below and above c.
 ///
 /// # Panics
@@ -36,6 +39,9 @@ pub const VALIDITY: [&str; 1] = ["validity-proposed"];
 
 /// The requirement that majorities vote for at most one value.
 pub const ONE_VALUE_CHOSEN: &str = "one-value-chosen";
+
+/// The requirement that no two processes apply different entries in one slot of a log.
+pub const LOG_AGREEMENT: &str = "log-agreement";
 
 /// The requirements that no handler fails, as Rust and Python name them.
 pub const NO_FAILURE: [&str; 2] = ["no-panic", "no-exception"];

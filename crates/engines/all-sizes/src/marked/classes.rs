@@ -6,6 +6,7 @@ use std::cmp::Ordering;
 use quorate_threshold::voting::machine::{Datum, Pattern};
 
 use super::Few;
+use super::log_classes::LogClass;
 
 /// The number of c in a step. There is room for many halvings below and above it.
 pub(super) const C: u64 = 1 << 62;
@@ -65,24 +66,28 @@ pub(super) struct Class {
     pub(super) pattern: Pattern,
     pub(super) places: Places,
     pub(super) names: Few<bool>,
+    pub(super) logs: Few<LogClass>,
 }
 
 impl Class {
-    pub(super) fn of(datum: &Datum) -> Self {
+    /// Returns the class of a datum, given that of each handle.
+    pub(super) fn of(datum: &Datum, handles: &[LogClass]) -> Self {
         Self {
             pattern: datum.pattern,
             places: Places::of(&datum.ballots),
             names: Few::from_slice(&datum.names),
+            logs: datum.logs.iter().map(|handle| handles[usize::from(*handle)]).collect(),
         }
     }
 
-    /// Returns a datum of this class for each order of its ballots among the `known` ones.
+    /// Returns a datum of this class for each order of its ballots among the `known` ones. It
+    /// has no voters and no handles yet.
     pub(super) fn data(&self, known: &[u64]) -> impl Iterator<Item = Datum> {
         self.places.numberings(known).into_iter().map(|ballots| Datum {
             pattern: self.pattern,
             ballots,
             names: self.names.to_vec(),
-            voters: Vec::new(),
+            ..Datum::default()
         })
     }
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use quorate_threshold::voting::machine::Audience;
 use rustc_hash::FxHashSet;
 
+use super::log_classes::Chain;
 use super::rules::{MessageId, Rule, RuleId, StateId};
 
 /// A step of some process, without regard to the quorums that it belongs to.
@@ -53,6 +54,10 @@ pub(super) enum Deeds {
     Vote(u8),
     /// It leads in c, as the leadership with this index understands that.
     Leading(u8),
+    /// It appends the last entry of L.
+    AppendingMarked,
+    /// It applies L in a decisive step.
+    ApplyingMarked,
 }
 
 impl Deeds {
@@ -67,6 +72,10 @@ impl Deeds {
             Self::Sending(messages) => rule.sends.iter().any(|(_, sent)| messages.contains(sent)),
             Self::Vote(value) => rule.votes.contains(&(*value, Ordering::Equal)),
             Self::Leading(leadership) => rule.leads.contains(&(*leadership, Some(Ordering::Equal))),
+            Self::AppendingMarked => rule.log_effects.marked_appends.contains(&Chain::MARKED),
+            Self::ApplyingMarked => {
+                rule.log_effects.is_decisive && rule.log_effects.applied.contains(&Chain::MARKED)
+            }
         }
     }
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use quorate_threshold::voting::machine::{
-    Answer, Datum, Dict, Effects, Event, Party, Question, Reply,
+    Answer, Datum, Dict, Effects, Event, Handle, Party, Question, Reply,
 };
 
 use super::Few;
@@ -12,13 +12,17 @@ use super::classes::{C, Class, placements};
 use super::division::Division;
 use super::effort::{Effort, Interruption, Result};
 use super::handlers::{Call, Handlers};
+use super::log_classes::LogClass;
 use super::rules::{
-    Content, ContentId, Counting, Entries, MAIN, NOWHERE, Numbered, Selection, Size, ThresholdId,
-    orders,
+    Content, ContentId, Counting, Entries, LogEffects, MAIN, NOWHERE, Numbered, Selection, Size,
+    ThresholdId, orders,
 };
 
 /// The most questions of one step. A loop over voters or choices has no such bound.
 const QUESTIONS_MAX: usize = 100;
+
+/// The most logs and indices that one step may see.
+const HANDLES_MAX: usize = 100;
 
 /// The most ballots that one step may see.
 const STEP_BALLOTS_MAX: usize = 12;
@@ -99,14 +103,20 @@ pub(super) struct Execution {
     pub(super) is_owner: [Option<bool>; 2],
     pub(super) registers: Few<Register>,
     pub(super) counting: Few<Counting>,
+    /// The class of each handle.
+    pub(super) logs: Vec<LogClass>,
+    pub(super) log_effects: LogEffects,
 }
 
 impl Execution {
-    pub(super) fn new(event: Event, sizes: &[Size]) -> Self {
-        let ballots = match &event {
-            Event::Message(message) => Few::from_slice(&message.ballots),
-            _ => Few::new(),
-        };
+    /// Begins a step. `logs` are the classes of the handles that its message is to get.
+    pub(super) fn new(mut event: Event, logs: &[LogClass], sizes: &[Size]) -> Self {
+        let mut ballots = Few::new();
+        if let Event::Message(message) = &mut event {
+            ballots.extend_from_slice(&message.ballots);
+            message.logs = (0..logs.len() as Handle).collect();
+        }
+
         Self {
             call: Call { event, answers: Vec::new(), draw: None },
             ballots,
@@ -115,6 +125,8 @@ impl Execution {
             is_owner: [None; 2],
             registers: sizes.iter().copied().map(Register::new).collect(),
             counting: Few::new(),
+            logs: logs.to_vec(),
+            log_effects: LogEffects::default(),
         }
     }
 
@@ -124,12 +136,19 @@ impl Execution {
         self.ballots.dedup();
     }
 
-    fn answered(mut self, answer: Answer) -> Self {
+    pub(super) fn new_handle(&mut self, class: LogClass) -> Handle {
+        self.logs.push(class);
+        Handle::try_from(self.logs.len() - 1).expect("a step and a datum each have few handles")
+    }
+
+    pub(super) fn answered(mut self, answer: Answer) -> Self {
         self.call.answers.push(answer);
         self
     }
 
-    fn given(mut self, datum: Datum) -> Self {
+    /// Answers with a datum, which gets a new handle for each of these classes.
+    pub(super) fn given(mut self, mut datum: Datum, logs: &[LogClass]) -> Self {
+        datum.logs = logs.iter().map(|class| self.new_handle(*class)).collect();
         self.add_ballots(&datum.ballots);
         self.answered(Answer::Content(datum))
     }
@@ -142,7 +161,7 @@ impl Execution {
     }
 
     /// Returns the executions in which it is known whether a register has a process.
-    fn with_membership(self, register: u8, party: Party) -> Vec<(Self, bool)> {
+    pub(super) fn with_membership(self, register: u8, party: Party) -> Vec<(Self, bool)> {
         let Register { size, has } = self.registers[usize::from(register)];
         if let Some(is_member) = has[party as usize] {
             return vec![(self, is_member)];
@@ -160,7 +179,7 @@ impl Execution {
     }
 
     /// Returns the executions after a process is added, with an entry if the register has a dict.
-    fn with_member(self, register: u8, party: Party, entry: Option<u8>) -> Vec<Self> {
+    pub(super) fn with_member(self, register: u8, party: Party, entry: Option<u8>) -> Vec<Self> {
         let mut all = Vec::new();
         for (mut next, is_member) in self.with_membership(register, party) {
             if !is_member {
@@ -208,6 +227,10 @@ impl Runner<'_, '_> {
         while let Some(execution) = pending.pop() {
             if execution.call.answers.len() > QUESTIONS_MAX {
                 let why = format!("a step counts or chooses over {QUESTIONS_MAX} times");
+                return Err(Interruption::Refused(why));
+            }
+            if execution.logs.len() > HANDLES_MAX {
+                let why = format!("a step uses over {HANDLES_MAX} logs and indices");
                 return Err(Interruption::Refused(why));
             }
             if execution.ballots.len() > STEP_BALLOTS_MAX {
@@ -335,6 +358,11 @@ impl Runner<'_, '_> {
                     [(orders::LESS, false), (orders::EQUAL, true), (orders::GREATER, false)];
                 self.tests(&execution, register, threshold, &results)
             }
+
+            Question::Log(question) => execution.answers_about_logs(question),
+            Question::Replicated(register, threshold) => {
+                execution.replicated(register, self.handlers.threshold(threshold)?)
+            }
         })
     }
 
@@ -347,15 +375,18 @@ impl Runner<'_, '_> {
         if let Some(index) = self.own.iter().position(|own| own.variable == variable) {
             self.read.insert(index);
             let OwnVariable { content, registers, .. } = &self.own[index];
-            let data = self.stock.contents[*content].class.data(&execution.ballots);
+            let class = &self.stock.contents[*content].class;
+            let data = class.data(&execution.ballots);
             let with_voters = data.map(|datum| Datum { voters: registers.clone(), ..datum });
-            return Ok(with_voters.map(|datum| execution.clone().given(datum)).collect());
+            return Ok(with_voters
+                .map(|datum| execution.clone().given(datum, &class.logs))
+                .collect());
         }
 
         let declared = &self.division.variables[variable];
         if execution.call.event == Event::Boot && !declared.kind.survives_crash() {
             let initial = Datum { pattern: declared.initial, ..Datum::default() };
-            return Ok(vec![execution.given(initial)]);
+            return Ok(vec![execution.given(initial, &[])]);
         }
 
         self.note_source(Source::Variable(variable));
@@ -364,10 +395,11 @@ impl Runner<'_, '_> {
             if !self.stock.contents[id].sizes.is_empty() {
                 self.require_home(&execution, MAIN)?;
             }
-            for datum in self.stock.contents[id].class.data(&execution.ballots) {
+            let class = &self.stock.contents[id].class;
+            for datum in class.data(&execution.ballots) {
                 let mut next = execution.clone();
                 next.foreign.push((variable, id, datum.clone()));
-                all.push(next.given(datum));
+                all.push(next.given(datum, &class.logs));
             }
         }
         Ok(all)
@@ -406,7 +438,12 @@ impl Runner<'_, '_> {
 
     /// Lists an entry, and returns its index in its family.
     fn add_entry(&mut self, family: u32, entry: &Datum) -> Result<u8> {
-        let index = self.stock.entries.entry(family).or_default().number(Class::of(entry));
+        if !entry.logs.is_empty() {
+            let why = "a dict by sender has a log or an index; keep indices in q.Indices()";
+            return Err(Interruption::Refused(why.into()));
+        }
+
+        let index = self.stock.entries.entry(family).or_default().number(Class::of(entry, &[]));
         if index >= Entries::BITS as usize {
             return Err(Interruption::Refused(format!(
                 "a dict by sender has over {} kinds of entry; keep only the vote in it",
@@ -432,7 +469,7 @@ impl Runner<'_, '_> {
                 let mut next = execution.clone();
                 let selection = Selection { register, family, order, entry, reached };
                 next.counting.push(Counting::Selects(selection));
-                all.push(next.given(datum));
+                all.push(next.given(datum, &[]));
             }
         }
         all

@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 use std::collections::hash_map::Entry;
 
 use quorate_threshold::theorem::Sizes;
-use quorate_threshold::voting::machine::{Answer, Datum, Event, Machine, Question, Reply};
+use quorate_threshold::voting::machine::{
+    Answer, Datum, Event, LogQuestion, Machine, Question, Reply,
+};
 use quorate_threshold::{Threshold, ThresholdFact};
 use rustc_hash::FxHashMap;
 
@@ -48,14 +50,14 @@ impl Call {
     }
 
     /// Returns numbers that are equal for two calls if the machine gets the same of both. A pattern
-    /// says how many ballots, names and sets follow it.
+    /// says how many ballots, names, sets and handles follow it.
     fn key(&self, rank: impl Fn(u64) -> u64) -> Vec<u64> {
         let mut key = Vec::with_capacity(32);
-        let add = |key: &mut Vec<u64>, Datum { pattern, ballots, names, voters }: &Datum| {
+        let add = |key: &mut Vec<u64>, Datum { pattern, ballots, names, voters, logs }: &Datum| {
             key.push(u64::from(*pattern));
             key.extend(ballots.iter().map(|ballot| rank(*ballot)));
             key.extend(names.iter().map(|is_owner| u64::from(*is_owner)));
-            key.extend(voters.iter().map(|register| u64::from(*register)));
+            key.extend(voters.iter().chain(logs).map(|number| u64::from(*number)));
         };
 
         match &self.event {
@@ -203,7 +205,8 @@ fn each_ballot_of(reply: &mut Reply, mut visit: impl FnMut(&mut u64)) {
         Reply::Asks(
             Question::BallotAbove(ballot)
             | Question::EpochAbove(ballot)
-            | Question::IsMarked(ballot),
+            | Question::IsMarked(ballot)
+            | Question::Log(LogQuestion::Append(_, ballot)),
         ) if *ballot != 0 => visit(ballot),
         Reply::Asks(Question::Insert(_, _, entry)) => entry.ballots.iter_mut().for_each(visit),
         Reply::Done(effects) => {

@@ -15,14 +15,18 @@ use super::division::Division;
 use super::effort::{Effort, Interruption, Result};
 use super::executions::{Execution, Outcome, OwnVariable, Runner, Source, Stock};
 use super::handlers::Handlers;
+use super::log_classes::Length;
 use super::rules::{
     Content, ContentId, Counting, Edge, Ending, Entries, Flags, MAIN, MessageId, NOWHERE, Numbered,
-    Rule, RuleId, Rules, State, StateId, Stimulus,
+    Rule, RuleId, Rules, Size, State, StateId, Stimulus,
 };
 
 /// The most contents of one variable, and the most messages. A counter or a growing container has
 /// more.
 const CONTENTS_MAX: usize = 2_000;
+
+/// The most logs and indices in one variable or message.
+const DATUM_HANDLES_MAX: usize = 4;
 
 /// Returns the rules of the handlers. With `is_whole`, a process has only one part.
 pub(super) fn rules(
@@ -31,6 +35,7 @@ pub(super) fn rules(
     has_restarts: bool,
     is_whole: bool,
 ) -> Result<Rules> {
+    assert!(is_whole || !handlers.machine.has_log(), "a process with a log has one part");
     let mut division = Division::new(is_whole);
     division.extend(handlers.machine.variables());
     loop {
@@ -89,7 +94,7 @@ impl<'a, 'm> Lists<'a, 'm> {
         let mut stock = Stock::default();
         let mut initial = Vec::new();
         for variable in &division.variables {
-            let class = Class::of(&Datum { pattern: variable.initial, ..Datum::default() });
+            let class = Class::of(&Datum { pattern: variable.initial, ..Datum::default() }, &[]);
             initial.push(stock.contents.number(Content { class, sizes: Few::new() }));
             stock.readable.push(Numbered::default());
         }
@@ -335,7 +340,11 @@ impl<'a, 'm> Lists<'a, 'm> {
             Stimulus::Message(id) => self.messages[id].data(&[]).map(Event::Message).collect(),
         };
         let [event] = <[Event; 1]>::try_from(events).expect("a datum alone has one numbering");
-        let first = Execution::new(event, &sizes);
+        let logs = match stimulus {
+            Stimulus::Message(id) => &self.messages[id].logs[..],
+            _ => &[],
+        };
+        let first = Execution::new(event, logs, &sizes);
 
         let mut runner = Runner {
             handlers: self.handlers,
@@ -396,6 +405,9 @@ impl<'a, 'm> Lists<'a, 'm> {
                 rule.leads.push((leadership, (term != 0).then(|| term.cmp(&C))));
             }
             rule.decisions = effects.decisions.into();
+
+            let applied = effects.applied.iter().map(|handle| execution.chain(*handle));
+            rule.log_effects.applied.extend(applied.filter(|chain| chain.length > Length::Short));
         }
 
         let mut rules = Vec::new();
@@ -410,7 +422,7 @@ impl<'a, 'm> Lists<'a, 'm> {
             self.add_writes(&mut rule, own, execution, writes)?;
             if rule.ending == Ending::Complete && has_effects {
                 for (audience, message) in &effects.sends {
-                    rule.sends.push((*audience, self.add_message(message)?));
+                    rule.sends.push((*audience, self.add_message(message, execution)?));
                 }
             }
             all.push(rule);
@@ -429,7 +441,7 @@ impl<'a, 'm> Lists<'a, 'm> {
         for (index, OwnVariable { variable, content, registers }) in own.iter().enumerate() {
             // A set changes in place, so its variable changes even without a write.
             let (class, registers) = match writes.iter().find(|(written, _)| written == variable) {
-                Some((_, datum)) => (Class::of(datum), &datum.voters),
+                Some((_, datum)) => (Class::of(datum, &execution.logs), &datum.voters),
                 None if registers.is_empty() => continue,
                 None => (self.stock.contents[*content].class.clone(), registers),
             };
@@ -445,6 +457,11 @@ impl<'a, 'm> Lists<'a, 'm> {
                 return Err(Interruption::Refused(why));
             }
 
+            if class.logs.len() > DATUM_HANDLES_MAX {
+                let why = format!("{name} holds ever more logs or indices; keep only the latest");
+                return Err(Interruption::Refused(why));
+            }
+
             let mut sizes = Few::new();
             for register in registers {
                 if rule.kept.contains(register) {
@@ -452,7 +469,10 @@ impl<'a, 'm> Lists<'a, 'm> {
                     return Err(Interruption::Refused(why));
                 }
                 rule.kept.push(*register);
-                sizes.push(execution.registers[usize::from(*register)].size);
+
+                // Termination needs the sizes. With a log they would only multiply the states.
+                let size = execution.registers[usize::from(*register)].size;
+                sizes.push(if self.handlers.machine.has_log() { Size::Unknown } else { size });
             }
             rule.writes.push((index, self.stock.contents.number(Content { class, sizes })));
         }
@@ -465,12 +485,17 @@ impl<'a, 'm> Lists<'a, 'm> {
         Ok(())
     }
 
-    fn add_message(&mut self, message: &Datum) -> Result<MessageId> {
+    fn add_message(&mut self, message: &Datum, execution: &Execution) -> Result<MessageId> {
         if message.ballots.len() > DATUM_BALLOTS_MAX {
             let why = format!("a message has over {DATUM_BALLOTS_MAX} ballots");
             return Err(Interruption::Refused(why));
         }
-        let id = self.messages.number(Class::of(message));
+        if message.logs.len() > DATUM_HANDLES_MAX {
+            let why = format!("a message has over {DATUM_HANDLES_MAX} logs and indices");
+            return Err(Interruption::Refused(why));
+        }
+
+        let id = self.messages.number(Class::of(message, &execution.logs));
         if id >= CONTENTS_MAX {
             let why = format!("there are over {CONTENTS_MAX} messages; send no counter");
             return Err(Interruption::Refused(why));
@@ -529,6 +554,7 @@ impl<'a, 'm> Lists<'a, 'm> {
             edges,
             at_most,
             has_epochs: self.handlers.has_epochs,
+            has_log: self.handlers.machine.has_log(),
             value_count: self.handlers.machine.value_count(),
         })
     }
@@ -554,5 +580,6 @@ fn blank_rule(stimulus: Stimulus, execution: &Execution, has_effects: bool) -> R
         votes: Vec::new(),
         leads: Vec::new(),
         decisions: Few::new(),
+        log_effects: execution.log_effects.clone(),
     }
 }

@@ -3,7 +3,8 @@
 //! 1. `lists.rs` runs the handlers of one anonymous process on the classes of `classes.rs`, and
 //!    turns them into finitely many rules. No later step runs a handler.
 //! 2. `safety.rs` marks the quorums that one step needs, `open_world.rs` finds what their members
-//!    must do, and `worlds.rs` all that marked and unmarked processes can then do.
+//!    must do, and `worlds.rs` all that marked and unmarked processes can then do. With
+//!    a log, `log_safety.rs` takes the place of the first.
 //! 3. `termination.rs` shows that a leader comes to a ballot above all others, and `calm_ballot.rs`
 //!    that this ballot decides.
 //!
@@ -13,6 +14,7 @@ mod alarm;
 mod arithmetic;
 mod calm_ballot;
 pub mod certificate;
+mod chains;
 mod classes;
 mod division;
 mod duties;
@@ -20,6 +22,10 @@ mod effort;
 mod executions;
 mod handlers;
 mod lists;
+mod log_alarms;
+mod log_classes;
+mod log_questions;
+mod log_safety;
 mod open_world;
 mod prover;
 mod rules;

@@ -12,7 +12,8 @@ use rustc_hash::FxHashMap;
 use super::alarm::Alarm;
 use super::arithmetic::{self, Facts};
 use super::certificate::{
-    AGREEMENT, Certificate, Homes, NO_FAILURE, ONE_VALUE_CHOSEN, Part, TERMINATION, VALIDITY,
+    AGREEMENT, Certificate, Homes, LOG_AGREEMENT, NO_FAILURE, ONE_VALUE_CHOSEN, Part, TERMINATION,
+    VALIDITY,
 };
 use super::effort::{Effort, Interruption, Result};
 use super::handlers::Handlers;
@@ -20,13 +21,29 @@ use super::rules::{Ending, NOWHERE, Rules, Stimulus};
 use super::safety::{self, Agreement};
 use super::words::Writer;
 use super::worlds::Worlds;
-use super::{lists, termination};
+use super::{lists, log_safety, termination};
 
 /// The work for a second attempt with undivided processes: some ten seconds.
 const WHOLE_WORK: u64 = 15_000_000;
 
-/// Returns true if the method can prove a requirement of consensus with this name.
-pub fn is_covered(requirement: &str) -> bool {
+const LOG_SENTENCES: [&str; 3] = [
+    "Say that a process appends an entry in some term, and mark the quorum that has elected it. No \
+     marked process elects another in that term, and every quorum has a marked member. So a term \
+     and an index name one entry, and two logs with that entry agree up to it.",
+    "Say that two processes apply different entries at the index k. Of the logs that reach k and \
+     were applied after a count of their copies, let L have the lowest last term, c. Mark the \
+     processes whose copies of L were counted.",
+    "A marked process stores L before it takes part in a term above c, and every later election \
+     needs one of them. So every later leader has the first k entries of L, and no other entry is \
+     applied at k.",
+];
+
+/// Returns true if the method can prove a requirement with this name, of a replicated log or else of
+/// consensus.
+pub fn is_covered(requirement: &str, has_log: bool) -> bool {
+    if has_log {
+        return requirement == LOG_AGREEMENT || NO_FAILURE.contains(&requirement);
+    }
     [&AGREEMENT[..], &VALIDITY, &NO_FAILURE, &[ONE_VALUE_CHOSEN, TERMINATION]]
         .iter()
         .any(|names| names.contains(&requirement))
@@ -105,7 +122,8 @@ impl<'a> Prover<'a> {
     ) -> Self {
         let own_requirements = machine.own_requirements();
         let is_known = |name: &String| {
-            is_covered(name) || own_requirements.iter().any(|own| own.name == *name)
+            is_covered(name, machine.has_log())
+                || own_requirements.iter().any(|own| own.name == *name)
         };
         assert!(theorem.requirements.iter().all(is_known));
         Self {
@@ -124,7 +142,7 @@ impl<'a> Prover<'a> {
     /// # Errors
     /// If it is told to stop, or the handlers are not anonymous or keep too much.
     pub fn prove(&mut self, values: &[String]) -> std::result::Result<Proof, Obstacle> {
-        let (mut rules, mut proof) = self.attempt(false, values)?;
+        let (mut rules, mut proof) = self.attempt(self.handlers.machine.has_log(), values)?;
 
         // What a part reads of another is not related to its own state, which can cause an alarm.
         if !proof.unproved.is_empty() && reads_other_parts(&rules) {
@@ -197,6 +215,9 @@ impl<'a> Prover<'a> {
                     .into(),
             );
         }
+        if is_proved(LOG_AGREEMENT) && rules.has_log {
+            sentences.extend(LOG_SENTENCES.map(String::from));
+        }
         if is_proved(TERMINATION) {
             sentences.push(
                 "In its turn, a process tries until it has a ballot above all others. If that \
@@ -223,6 +244,12 @@ impl<'a> Prover<'a> {
 
     fn outcome(&self, rules: &Rules, facts: &Facts) -> Result<Outcome> {
         let worlds = Worlds::new(rules, facts, &self.effort);
+        if rules.has_log {
+            return Ok(Outcome {
+                agreement: Agreement::default(),
+                alarms: self.log_alarms(&worlds)?,
+            });
+        }
         let agreement = safety::prove_agreement(&worlds)?;
 
         // No rule follows a failure, so nothing is proved unless failures are ruled out.
@@ -252,6 +279,26 @@ impl<'a> Prover<'a> {
             alarms.extend(alarm.map(|alarm| (name.clone(), alarm)));
         }
         Ok(Outcome { agreement, alarms })
+    }
+
+    fn log_alarms(&self, worlds: &Worlds<'_>) -> Result<Vec<(String, Alarm)>> {
+        let of_entries = log_safety::prove_unique_entries(worlds)?;
+
+        let mut alarms = Vec::new();
+        for name in &self.theorem.requirements {
+            let own = (0..).zip(&self.own_requirements).find(|(_, own)| own.name == *name);
+            let alarm = match own {
+                _ if of_entries.is_some() => of_entries.clone(),
+                Some((index, own)) => {
+                    assert_eq!(own.claim, Claim::OneLeader, "with a log, no value is decided");
+                    safety::prove_one_leader(worlds, index)?
+                }
+                None if name == LOG_AGREEMENT => log_safety::prove_agreement(worlds)?,
+                None => None,
+            };
+            alarms.extend(alarm.map(|alarm| (name.clone(), alarm)));
+        }
+        Ok(alarms)
     }
 }
 

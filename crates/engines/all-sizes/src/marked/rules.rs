@@ -10,6 +10,7 @@ use rustc_hash::FxHashMap;
 
 use super::Few;
 use super::classes::Class;
+use super::log_classes::Chain;
 
 /// The index of the part that has the timers, the voters, the role and the two flags.
 pub(super) const MAIN: usize = 0;
@@ -42,7 +43,7 @@ pub(super) enum Size {
     One,
     /// The set is not empty, and has one of these [`orders`] relative to the threshold.
     Compared(ThresholdId, u8),
-    /// The set is not empty.
+    /// Nothing is known, but that a set is not empty. A table of indices may be.
     Unknown,
 }
 
@@ -106,6 +107,21 @@ pub(super) enum Counting {
     Tests(u8, ThresholdId, bool),
     /// Takes the highest entry of a dict.
     Selects(Selection),
+    /// Finds that so many processes have reached the length of L in a table.
+    Replicated(u8, ThresholdId),
+}
+
+/// What a step does with logs.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct LogEffects {
+    /// Whether it asks which index a quorum has reached.
+    pub(super) is_decisive: bool,
+    /// The chains with at least k entries that it applies.
+    pub(super) applied: Few<Chain>,
+    /// The result of each of its appends.
+    pub(super) appended: Few<Chain>,
+    /// Those of them that may have the term and the index of the last entry of L.
+    pub(super) marked_appends: Few<Chain>,
 }
 
 /// The highest entry of a dict, as a step has found it.
@@ -160,6 +176,7 @@ pub(super) struct Rule {
     /// Each leadership with the class of its term, which is `None` for the default ballot.
     pub(super) leads: Vec<(u8, Option<Ordering>)>,
     pub(super) decisions: Few<u8>,
+    pub(super) log_effects: LogEffects,
 }
 
 impl Rule {
@@ -174,7 +191,7 @@ impl Rule {
     /// Returns true if the step compares some voters with the threshold.
     pub(super) fn tests(&self, threshold: ThresholdId) -> bool {
         let is_test = |counting: &Counting| match *counting {
-            Counting::Tests(_, tested, _) => tested == threshold,
+            Counting::Tests(_, tested, _) | Counting::Replicated(_, tested) => tested == threshold,
             _ => false,
         };
         self.counting.iter().any(is_test)
@@ -197,6 +214,8 @@ impl Rule {
             && self.votes.is_empty()
             && self.leads.is_empty()
             && self.decisions.is_empty()
+            && self.log_effects.applied.is_empty()
+            && self.log_effects.appended.is_empty()
     }
 }
 
@@ -267,6 +286,7 @@ pub(super) struct Rules {
 
     /// Whether some step draws a ballot that other processes can get too.
     pub(super) has_epochs: bool,
+    pub(super) has_log: bool,
     pub(super) value_count: u8,
 }
 

@@ -7,7 +7,7 @@ use rustc_hash::FxHashMap;
 
 use super::alarm::Alarm;
 use super::arithmetic::Facts;
-use super::certificate::{FORM_NAMES, ballot_names};
+use super::certificate::{FORM_LOG, FORM_NAMES, ballot_names};
 use super::classes::{Class, Places};
 use super::duties::Deeds;
 use super::rules::{MessageId, Rules, StateId, ThresholdId};
@@ -46,7 +46,8 @@ impl<'a> Writer<'a> {
         let Places { below, has_c, above } = class.places;
         let describe = || {
             let ballots = ballot_names(below.into(), has_c, above.into());
-            self.machine.describe(class.pattern, &ballots, &class.names)
+            let logs = Vec::from_iter(class.logs.iter().map(ToString::to_string));
+            self.machine.describe(class.pattern, &ballots, &class.names, &logs)
         };
         self.texts.entry(class).or_insert_with(describe).clone()
     }
@@ -59,9 +60,14 @@ impl<'a> Writer<'a> {
     /// Returns the form of the messages with a pattern, as a certificate has it.
     pub(super) fn form(&mut self, pattern: Pattern) -> String {
         let class = self.rules.messages.iter().find(|class| class.pattern == pattern);
-        let Class { places, names, .. } = class.expect("the pattern is that of a message");
+        let Class { places, names, logs, .. } = class.expect("the pattern is that of a message");
         let ballots = &FORM_NAMES[..places.count().into()];
-        self.machine.describe(pattern, ballots, &vec![false; names.len()])
+        self.machine.describe(
+            pattern,
+            ballots,
+            &vec![false; names.len()],
+            &vec![FORM_LOG.into(); logs.len()],
+        )
     }
 
     fn form_of(&mut self, message: MessageId) -> String {
@@ -122,6 +128,28 @@ impl<'a> Writer<'a> {
         }
     }
 
+    fn incomplete_leader(
+        &mut self,
+        copies: ThresholdId,
+        vote: Option<MessageId>,
+        facts: &Facts,
+    ) -> String {
+        let is_disjoint = |id: ThresholdId| !facts.intersect(copies, id);
+        let cause = match vote {
+            _ if self.used_threshold(is_disjoint).is_some() => self.intersection(copies, facts),
+            Some(vote) => format!(
+                "since `{}` does not say for which log it votes; let it repeat the last term and \
+                 index of its request, and count it only if those are still the candidate's own",
+                self.form_of(vote)
+            ),
+            None => "although all quorums intersect; check that a voter compares (last_term, len) \
+                of the two logs, and that a follower confirms only the last_index of entries that \
+                it has spliced, and keeps them on disk"
+                .into(),
+        };
+        format!("a later leader may lack a committed entry, {cause}")
+    }
+
     /// Returns a clause that says what the proof cannot rule out.
     pub(super) fn alarm(&mut self, alarm: &Alarm, facts: &Facts) -> String {
         let thresholds = &self.rules.thresholds;
@@ -155,6 +183,36 @@ impl<'a> Writer<'a> {
                 format!("two processes may lead in one term, {quorums}")
             }
             Alarm::TwoLeaders(None) => "a process may lead without having counted a quorum".into(),
+            Alarm::TwoAppenders(Some(threshold)) => {
+                let quorums = self.intersection(threshold, facts);
+                format!("two processes may append in one term, {quorums}")
+            }
+            Alarm::TwoAppenders(None) => "a process may append an entry without having counted a \
+                quorum of votes; let only an elected leader append"
+                .into(),
+            Alarm::AppendsAgain => "a leader may append twice at one index in its term; it must \
+                keep its log on disk, delete nothing while it leads, and step down in a later term"
+                .into(),
+            Alarm::AppliesWithoutQuorum => "a process may apply an entry that no quorum is known \
+                to have; a leader must get its commit index from reached_by of a q.Indices, \
+                and a follower from the leader"
+                .into(),
+            Alarm::CommitsEarlierTerm => "a leader may commit an entry of an earlier term by \
+                counting its copies; test that log.term_at(index) is the current term"
+                .into(),
+            Alarm::CountsAsCopy(message) => format!(
+                "`{}` may be counted as a copy of an entry that it does not confirm in the current \
+                 term; begin each term with a new q.Indices(), and store only the index that a \
+                 reply of that term names",
+                self.form_of(message)
+            ),
+            Alarm::IncompleteLeader(threshold, vote) => {
+                self.incomplete_leader(threshold, vote, facts)
+            }
+            Alarm::AppliesOtherEntry => "two processes may apply different entries in one slot, \
+                although each leader has all that was committed; a follower may apply only up to \
+                the last_index of entries that it has just spliced"
+                .into(),
             Alarm::NotProposed(value) => {
                 format!("{} may be decided although nobody has proposed it", self.value(value))
             }

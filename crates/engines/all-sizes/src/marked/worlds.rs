@@ -102,6 +102,8 @@ pub(super) struct World {
     pub(super) senders: Vec<[Kinds; 2]>,
     /// The rules that some process follows, each with whether that is the owner.
     pub(super) followed: BTreeSet<(RuleId, bool)>,
+    /// Those that it follows while it does not owe the duty of the owner.
+    pub(super) followed_without_duty: BTreeSet<(RuleId, bool)>,
     /// All steps that do something. Only the open world has them.
     pub(super) steps: Vec<Step>,
 }
@@ -189,6 +191,7 @@ struct Closure<'w> {
     /// For each rule, whether another process and the owner may follow it, and whether they do.
     is_allowed: Vec<[bool; 2]>,
     is_followed: Vec<[bool; 2]>,
+    is_followed_without_duty: Vec<[bool; 2]>,
     lists_steps: bool,
 
     world: World,
@@ -231,6 +234,7 @@ impl<'w> Closure<'w> {
                 .map(|rule| [false, true].map(|who| allows(rule, who)))
                 .collect(),
             is_followed: vec![[false; 2]; rules.rules.len()],
+            is_followed_without_duty: vec![[false; 2]; rules.rules.len()],
             lists_steps: false,
             world: World {
                 senders: vec![Default::default(); rules.messages.len()],
@@ -246,10 +250,12 @@ impl<'w> Closure<'w> {
     }
 
     fn into_world(mut self) -> World {
-        for (rule, by) in self.is_followed.iter().enumerate() {
-            let followers = [false, true].into_iter().filter(|is_owner| by[usize::from(*is_owner)]);
-            self.world.followed.extend(followers.map(|is_owner| (rule, is_owner)));
-        }
+        let listed = |is_followed: &[[bool; 2]]| {
+            let all = (0..is_followed.len()).flat_map(|rule| [(rule, false), (rule, true)]);
+            all.filter(|&(rule, is_owner)| is_followed[rule][usize::from(is_owner)]).collect()
+        };
+        self.world.followed = listed(&self.is_followed);
+        self.world.followed_without_duty = listed(&self.is_followed_without_duty);
         self.world
     }
 
@@ -408,6 +414,8 @@ impl<'w> Closure<'w> {
             return;
         }
         self.is_followed[step.rule][usize::from(step.is_owner)] = true;
+        self.is_followed_without_duty[step.rule][usize::from(step.is_owner)] |=
+            !node.owes.is_owner();
         if self.lists_steps {
             self.world.steps.push(step);
         }
@@ -453,7 +461,8 @@ impl<'w> Closure<'w> {
                         }
                     }
                 }
-                Counting::Tests(register, threshold, true) => {
+                Counting::Tests(register, threshold, true)
+                | Counting::Replicated(register, threshold) => {
                     let members = &registers[usize::from(register)];
                     if met_by(threshold).any(|(quorum, _)| members[quorum + 1] == 0) {
                         return None;

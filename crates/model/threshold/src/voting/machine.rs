@@ -7,7 +7,8 @@
 //! Ballots are numbers from 1, of which only the order matters. Of the name of a process it is
 //! known only whether it is that of the *owner*, a process that the prover has marked. A set of
 //! voters is known by the number of a *register*, which the prover chooses for the duration of one
-//! step. A dict by sender is such a set, in which each member has an *entry*.
+//! step. A dict by sender is such a set, in which each member has an *entry*. A log or an index is
+//! known by a [`Handle`], which is also valid for one step.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -24,6 +25,12 @@ pub trait Machine {
 
     /// Returns the number of values that an [`Event::Input`] can have.
     fn value_count(&self) -> u8;
+
+    /// Returns true if the handlers agree on a log, and not on one value. Only then may they have a
+    /// [`Handle`].
+    fn has_log(&self) -> bool {
+        false
+    }
 
     /// Returns those requirements of the protocol's own that the proof understands.
     fn own_requirements(&self) -> Vec<OwnRequirement> {
@@ -42,9 +49,15 @@ pub trait Machine {
         Ok(true)
     }
 
-    /// Returns the text of a pattern, with these texts for its ballots in ascending order, and with
-    /// the [`Datum::names`].
-    fn describe(&mut self, pattern: Pattern, ballots: &[&str], names: &[bool]) -> String;
+    /// Returns the text of a pattern, with these texts for its ballots in ascending order, with the
+    /// [`Datum::names`], and with these texts for the [`Datum::logs`].
+    fn describe(
+        &mut self,
+        pattern: Pattern,
+        ballots: &[&str],
+        names: &[bool],
+        logs: &[String],
+    ) -> String;
 }
 
 /// A requirement that a protocol states itself.
@@ -69,6 +82,10 @@ pub enum Claim {
 /// machine gives out these numbers.
 pub type Pattern = u32;
 
+/// The number of an index that is not negative, or of a *chain*: the entries that a log has at some
+/// time. The prover gives out these numbers, and keeps what it knows of each to itself.
+pub type Handle = u8;
+
 /// A message, or the content of a variable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Datum {
@@ -80,6 +97,8 @@ pub struct Datum {
     pub names: Vec<bool>,
     /// The register of each of its sets of voters. A message has none.
     pub voters: Vec<u8>,
+    /// Its chains and indices. An entry of a dict by sender has none.
+    pub logs: Vec<Handle>,
 }
 
 /// A variable of a process.
@@ -160,6 +179,40 @@ pub enum Question {
     HasAtLeast(u8, Threshold),
     /// Asks for the `Truth` of whether a register has exactly so many voters.
     HasExactly(u8, Threshold),
+    /// Asks something about chains and indices.
+    Log(LogQuestion),
+    /// Asks for the `Number` of the handle of an index, which at least so many processes have
+    /// reached in the [table](LogQuestion::SetIndex) of a register, unless it is 0.
+    Replicated(u8, Threshold),
+}
+
+/// A question about chains and indices. The answer is the `Number` of a new [`Handle`], unless the
+/// variant names another.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum LogQuestion {
+    /// Asks for the chain without entries.
+    Empty,
+    /// Asks for an index of which nothing is known.
+    AnyIndex,
+    /// Asks for the index that is the length of a chain.
+    Length(Handle),
+    /// Asks for the `Content` whose only ballot is the term of the last entry of a chain. It has no
+    /// ballot if the chain is empty.
+    LastTerm(Handle),
+    /// Asks for the `Truth` of whether the first index is below the second.
+    IsBelow(Handle, Handle),
+    /// Asks for the entries of a chain up to an index, which may lie beyond its end.
+    Prefix(Handle, Handle),
+    /// Asks for the `Truth` of whether the first chain is a prefix of the second.
+    IsPrefix(Handle, Handle),
+    /// Asks for a chain with a new entry of this term. If the answer is a `Truth`, the term is the
+    /// default or below that of the last entry, and the step must fail.
+    Append(Handle, u64),
+    /// Gives a process an index in a *table*, in which each process has 0 at first. A table has a
+    /// register of voters, that no other question may change. The answer is `Done`.
+    SetIndex(u8, Party, Handle),
+    /// Asks for an index that a process has had in a table.
+    IndexOf(u8, Party),
 }
 
 /// One of the two processes that a step knows.
@@ -226,6 +279,8 @@ pub struct Effects {
     /// Each term that the process may have come to lead, with the index of its leadership among
     /// the [own requirements](Machine::own_requirements).
     pub leads: Vec<(u64, u8)>,
+    /// The chains of which it applies some entries, each in the slot of its index.
+    pub applied: Vec<Handle>,
 }
 
 /// The receivers of a message.

@@ -431,7 +431,7 @@ impl Machine for RustMachine {
         }
     }
 
-    fn describe(&mut self, pattern: Pattern, ballots: &[&str], _: &[bool]) -> String {
+    fn describe(&mut self, pattern: Pattern, ballots: &[&str], _: &[bool], _: &[String]) -> String {
         self.shared.patterns.describe(pattern, ballots)
     }
 }

@@ -121,12 +121,16 @@ struct Search<'a> {
     /// The nodes all of whose arrows must be tried, each with whether that is for the first time.
     queue: VecDeque<(usize, bool)>,
     retries: Vec<(usize, Arrow)>,
-    visit: &'a mut dyn FnMut(Action),
+    visit: &'a mut dyn FnMut(Action, bool),
 }
 
-/// Calls `visit` at least once with each action that can happen. Idle ones are left out, because
-/// they reach nothing new.
-pub(super) fn explore(rules: &Rules, assumed: Assumptions<'_>, mut visit: impl FnMut(Action)) {
+/// Calls `visit` at least once with each action that can happen, and whether the duty of the owner
+/// was due before it. Idle ones are left out, because they reach nothing new.
+pub(super) fn explore(
+    rules: &Rules,
+    assumed: Assumptions<'_>,
+    mut visit: impl FnMut(Action, bool),
+) {
     let mut search = Search {
         rules,
         assumed,
@@ -283,7 +287,7 @@ impl<'a> Search<'a> {
         let step = self.rules.step(action.arrow);
         let Some(sets) = self.sets_after(index, step, marks_of_sender) else { return };
         if step.ending == Ending::Failure {
-            (self.visit)(action);
+            (self.visit)(action, node.is_due[2]);
             return;
         }
 
@@ -296,7 +300,7 @@ impl<'a> Search<'a> {
             }
         }
 
-        (self.visit)(action);
+        (self.visit)(action, node.is_due[2]);
         self.reach(Node { kind: node.kind, state: action.arrow.to, is_due }, sets);
         for &(audience, message) in &step.sends {
             for is_owner in [false, true].into_iter().filter(|to| action.reaches(audience, *to)) {
@@ -336,7 +340,7 @@ impl<'a> Search<'a> {
                         set_bit(members, member_bit(entry, Some(quorum)));
                     }
                 }
-                Use::Reaches { threshold } => {
+                Use::Reaches { threshold } | Use::Copies { threshold } => {
                     if !met_by(threshold)
                         .all(|quorum| has_bit(members, member_bit(None, Some(quorum))))
                     {

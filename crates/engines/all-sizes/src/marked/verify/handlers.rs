@@ -8,7 +8,7 @@ use rustc_hash::FxHashMap;
 
 use super::rules::{MAIN, Shape};
 use super::step::Path;
-use crate::marked::certificate::{DATUM_BALLOTS_MAX, FORM_NAMES, Part, ballot_names};
+use crate::marked::certificate::{DATUM_BALLOTS_MAX, FORM_LOG, FORM_NAMES, Part, ballot_names};
 
 /// A machine whose variables are divided into parts.
 pub(super) struct Handlers<'a> {
@@ -97,7 +97,8 @@ impl<'a> Handlers<'a> {
         let count = |order| shape.ballots.iter().filter(|ballot| **ballot == order).count();
         let has_c = count(Ordering::Equal) > 0;
         let names = ballot_names(count(Ordering::Less), has_c, count(Ordering::Greater));
-        let text = self.machine.describe(shape.pattern, &names, &shape.names);
+        let logs = Vec::from_iter(shape.logs.iter().map(ToString::to_string));
+        let text = self.machine.describe(shape.pattern, &names, &shape.names, &logs);
         self.texts.insert(shape.clone(), text.clone());
         Ok(text)
     }
@@ -105,6 +106,7 @@ impl<'a> Handlers<'a> {
     /// Returns the form of a message that has a [text](Self::text).
     pub(super) fn form(&mut self, shape: &Shape) -> String {
         let names = vec![false; shape.names.len()];
-        self.machine.describe(shape.pattern, &FORM_NAMES[..shape.ballots.len()], &names)
+        let logs = vec![FORM_LOG.into(); shape.logs.len()];
+        self.machine.describe(shape.pattern, &FORM_NAMES[..shape.ballots.len()], &names, &logs)
     }
 }

@@ -29,6 +29,10 @@ pub(super) fn build(
     if homeless == 0 {
         return Err("the certificate has no main part".into());
     }
+    let is_undivided = homeless == 1 && certificate.messages.values().all(Option::is_some);
+    if machine.has_log() && !is_undivided {
+        return Err("a process with a log must have one part".into());
+    }
     if certificate.messages.values().flatten().any(|home| *home >= homeless) {
         return Err("the home of a message is not a part".into());
     }
@@ -47,6 +51,7 @@ pub(super) fn build(
         arithmetic: Arithmetic { thresholds: Vec::new(), facts },
         value_count: machine.value_count(),
         has_epochs: false,
+        has_log: machine.has_log(),
         has_vote_without_ballot: false,
     };
     let mut builder = Builder {

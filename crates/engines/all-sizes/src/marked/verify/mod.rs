@@ -6,10 +6,14 @@
 
 mod builder;
 mod calm;
+mod chains;
 mod closure;
 mod handlers;
 mod lists;
+mod log_steps;
+mod logs;
 mod moves;
+mod open_world;
 mod rules;
 mod safety;
 mod step;
@@ -21,7 +25,7 @@ use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::voting::machine::{Claim, Machine};
 
 use super::certificate::{
-    AGREEMENT, Certificate, NO_FAILURE, ONE_VALUE_CHOSEN, TERMINATION, VALIDITY,
+    AGREEMENT, Certificate, LOG_AGREEMENT, NO_FAILURE, ONE_VALUE_CHOSEN, TERMINATION, VALIDITY,
 };
 
 /// Checks that a certificate proves its theorem about the handlers of a machine. Returns the number
@@ -36,7 +40,11 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     }
 
     let others = [ONE_VALUE_CHOSEN, TERMINATION];
-    let known = [&AGREEMENT[..], &VALIDITY, &NO_FAILURE, &others].concat();
+    let has_log = machine.has_log();
+    let mut known = [&AGREEMENT[..], &VALIDITY, &NO_FAILURE, &others].concat();
+    if has_log {
+        known = [&[LOG_AGREEMENT][..], &NO_FAILURE].concat();
+    }
     let own = machine.own_requirements();
 
     // A requirement of the protocol's own may have the name of a standard one, and then replaces
@@ -45,6 +53,7 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     for name in &theorem.requirements {
         match (0..).zip(&own).find(|(_, own)| own.name == *name) {
             Some((index, own)) if own.claim == Claim::OneLeader => leaderships.push(index),
+            Some(_) if has_log => return Err(format!("{name} is about values, and not a log")),
             Some(_) => standard.push(AGREEMENT[0]),
             None if known.contains(&name.as_str()) => standard.push(name),
             None => return Err(format!("{name} does not follow from a marked quorum")),
@@ -56,8 +65,15 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     let rules = lists::build(certificate, machine, facts)?;
 
     // No rule follows a failure, so any requirement would hold vacuously after one.
-    safety::check_decisions(&rules, &certificate.decisive, claims(&AGREEMENT))?;
+    if has_log {
+        logs::check_entries(&rules)?;
+    } else {
+        safety::check_decisions(&rules, &certificate.decisive, claims(&AGREEMENT))?;
+    }
 
+    if claims(&[LOG_AGREEMENT]) {
+        logs::check_agreement(&rules)?;
+    }
     for leadership in leaderships {
         safety::check_one_leader(&rules, leadership)?;
     }

@@ -3,16 +3,20 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use quorate_threshold::voting::machine::{Answer, Datum, Effects, Event, Question, Reply, Writes};
+use quorate_threshold::voting::machine::{
+    Answer, Datum, Effects, Event, LogQuestion, Question, Reply, Writes,
+};
 
 use super::builder::{Builder, Outcome, Stock};
-use super::rules::{Ending, MAIN, Move, Shape, State, Trigger};
+use super::rules::{Ending, MAIN, Move, State, Trigger};
 use super::step::Path;
 use super::voters::{EQUAL, GREATER, LESS, Size, Use, VoterLog};
 use crate::marked::Few;
+use crate::marked::log_classes::Length;
 
-/// The most answers in one step, and the most paths of one handler in one state.
+/// The most answers and handles in one step, and the most paths of one handler in one state.
 const ANSWERS_MAX: usize = 200;
+const HANDLES_MAX: usize = 200;
 const PATHS_MAX: usize = 5_000_000;
 
 /// Gives the ballots of a reply, which are ranks, the numbers of its path.
@@ -84,7 +88,7 @@ impl<'r, 'a> Run<'r, 'a> {
         let mut open = vec![first];
         for _ in 0..PATHS_MAX {
             let Some(path) = open.pop() else { return Ok(()) };
-            if path.answers.len() > ANSWERS_MAX {
+            if path.answers.len() > ANSWERS_MAX || path.handles.len() > HANDLES_MAX {
                 break;
             }
 
@@ -138,6 +142,17 @@ impl<'r, 'a> Run<'r, 'a> {
                 self.builder.rules.has_epochs |= matches!(question, Question::EpochAbove(_));
                 path.draws(numbers.ballot(*rank)?)
             }
+            Question::Log(_) | Question::Replicated(..) if !self.builder.rules.has_log => {
+                Err("a step uses a log, although the machine has none".into())
+            }
+            Question::Log(LogQuestion::Append(log, rank)) => {
+                path.log_answers(LogQuestion::Append(*log, numbers.ballot(*rank)?))
+            }
+            Question::Log(question) => path.log_answers(*question),
+            Question::Replicated(register, threshold) => {
+                let threshold = self.builder.rules.arithmetic.index_of(threshold);
+                Ok(path.copies(path.set_in(*register)?, threshold))
+            }
             _ => {
                 self.require_main("uses voters")?;
                 self.answer_about_voters(path, question, numbers)
@@ -160,7 +175,10 @@ impl<'r, 'a> Run<'r, 'a> {
             }
             Question::Add(register, party) => path.additions(path.set_in(*register)?, *party, None),
             Question::Insert(dict, party, entry) => {
-                let shape = Shape::of(&numbers.datum(entry)?, path.c);
+                let shape = path.shape_of(&numbers.datum(entry)?)?;
+                if !shape.logs.is_empty() {
+                    return Err("an entry has a log or an index".into());
+                }
                 let entry = self.builder.add_entry(dict.family, shape)?;
                 path.additions(path.set_in(dict.register)?, *party, Some(entry))
             }
@@ -258,6 +276,7 @@ impl<'r, 'a> Run<'r, 'a> {
             draw: path.drawn(),
             highest: numbers.0.last().map_or(Ordering::Less, |highest| highest.cmp(&path.c)),
             log,
+            log_use: path.log_use.clone(),
             sends: Vec::new(),
             decisions: Few::new(),
             votes: Vec::new(),
@@ -279,6 +298,10 @@ impl<'r, 'a> Run<'r, 'a> {
         }
         if self.has_effects() {
             step.decisions.extend_from_slice(&effects.decisions);
+            for &handle in &effects.applied {
+                let chain = path.chain(handle)?;
+                step.log_use.outputs.extend((chain.length != Length::Short).then_some(chain));
+            }
             for &(rank, value) in &effects.votes {
                 self.builder.rules.has_vote_without_ballot |= rank == 0;
                 step.votes.push((numbers.ballot(rank)?.cmp(&path.c), value));
@@ -301,7 +324,7 @@ impl<'r, 'a> Run<'r, 'a> {
         self.write(&mut step, path, &effects.writes, numbers)?;
         if self.has_effects() {
             for (audience, message) in &effects.sends {
-                let shape = Shape::of(&numbers.datum(message)?, path.c);
+                let shape = path.shape_of(&numbers.datum(message)?)?;
                 step.sends.push((*audience, self.builder.add_message(shape)?));
             }
         }
@@ -338,7 +361,7 @@ impl<'r, 'a> Run<'r, 'a> {
                     && matches!(&path.answers[answer], Answer::Content(old) if *old == content)
             };
             if part == self.state.part {
-                changed.insert(*variable, (Shape::of(&content, path.c), content.voters));
+                changed.insert(*variable, (path.shape_of(&content)?, content.voters));
             } else if self.trigger != Trigger::Boot && !path.reads.iter().any(is_as_read) {
                 return Err("a step changes a variable outside of its home".into());
             }
@@ -353,7 +376,8 @@ impl<'r, 'a> Run<'r, 'a> {
                     return Err("a set of voters is on disk, or in two places".into());
                 }
                 step.log.kept.push(set);
-                shape.sizes.push(path.sets[set].size);
+                let is_forgotten = self.builder.rules.has_log;
+                shape.sizes.push(if is_forgotten { Size::Unknown } else { path.sets[set].size });
             }
 
             let is_initial = shape.pattern == declared.initial;

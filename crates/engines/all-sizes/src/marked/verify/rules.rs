@@ -3,38 +3,31 @@
 use std::cmp::Ordering;
 use std::hash::Hash;
 
-use quorate_threshold::voting::machine::{Audience, Datum, Pattern, Variable};
+use quorate_threshold::voting::machine::{Audience, Pattern, Variable};
 use quorate_threshold::{Threshold, ThresholdFact};
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::log_steps::LogUse;
 use super::voters::{Size, VoterLog};
 use crate::marked::Few;
+use crate::marked::log_classes::LogClass;
 
 /// The index of the main part.
 pub(super) const MAIN: usize = 0;
 
 /// A message, an entry or the content of a variable, of whose ballots only their order among each
 /// other and relative to c is known.
-#[derive(Clone, PartialEq, Eq, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct Shape {
     pub(super) pattern: Pattern,
     /// How each ballot compares with c, from the lowest on.
     pub(super) ballots: Few<Ordering>,
     pub(super) names: Few<bool>,
     pub(super) sizes: Few<Size>,
+    pub(super) logs: Few<LogClass>,
 }
 
 impl Shape {
-    /// Returns the shape of a datum without voters, given the number of c.
-    pub(super) fn of(datum: &Datum, c: u64) -> Self {
-        Self {
-            pattern: datum.pattern,
-            ballots: datum.ballots.iter().map(|ballot| ballot.cmp(&c)).collect(),
-            names: Few::from_slice(&datum.names),
-            sizes: Few::new(),
-        }
-    }
-
     /// Compares the highest ballot with c. The result is `Less` if there is no ballot.
     pub(super) fn highest(&self) -> Ordering {
         self.ballots.last().copied().unwrap_or(Ordering::Less)
@@ -131,6 +124,7 @@ pub(super) struct Move {
     pub(super) draw: Option<Ordering>,
     pub(super) highest: Ordering,
     pub(super) log: VoterLog,
+    pub(super) log_use: LogUse,
 
     pub(super) sends: Vec<(Audience, usize)>,
     pub(super) decisions: Few<u8>,
@@ -165,6 +159,8 @@ impl Move {
             && self.sends.is_empty()
             && self.draw.is_none()
             && self.log.is_idle()
+            && self.log_use.outputs.is_empty()
+            && self.log_use.rivals.is_empty()
     }
 }
 
@@ -246,6 +242,7 @@ pub(super) struct Rules {
     pub(super) arithmetic: Arithmetic,
     pub(super) value_count: u8,
     pub(super) has_epochs: bool,
+    pub(super) has_log: bool,
     /// True if some move reports a vote in the default ballot, which c never is.
     pub(super) has_vote_without_ballot: bool,
 }

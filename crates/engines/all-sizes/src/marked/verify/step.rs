@@ -7,9 +7,11 @@ use std::cmp::Ordering;
 
 use quorate_threshold::voting::machine::{Answer, Datum, Event, Party};
 
+use super::log_steps::LogUse;
 use super::rules::Shape;
 use super::voters::{EQUAL, GREATER, LESS, Orders, Size, Use};
 use crate::marked::Few;
+use crate::marked::log_classes::LogClass;
 
 /// Returns the rank of a ballot among some, which counts from 1.
 fn rank(numbers: &[u64], ballot: u64) -> u64 {
@@ -54,6 +56,9 @@ pub(super) struct Path {
     pub(super) needs_owner: [Option<bool>; 2],
     pub(super) sets: Few<Set>,
     pub(super) uses: Vec<(usize, Use)>,
+    /// The class of each handle.
+    pub(super) handles: Vec<LogClass>,
+    pub(super) log_use: LogUse,
 }
 
 impl Path {
@@ -69,6 +74,8 @@ impl Path {
             needs_owner: [None; 2],
             sets: sizes.iter().copied().map(Set::new).collect(),
             uses: Vec::new(),
+            handles: Vec::new(),
+            log_use: LogUse::default(),
         };
 
         if let Some(shape) = message {
@@ -79,6 +86,21 @@ impl Path {
             path.event = Event::Message(datum);
         }
         path
+    }
+
+    /// Returns the shape of a datum with the numbers of this path, without its voters.
+    pub(super) fn shape_of(&self, datum: &Datum) -> Result<Shape, String> {
+        Ok(Shape {
+            pattern: datum.pattern,
+            ballots: datum.ballots.iter().map(|ballot| ballot.cmp(&self.c)).collect(),
+            names: Few::from_slice(&datum.names),
+            sizes: Few::new(),
+            logs: datum
+                .logs
+                .iter()
+                .map(|handle| self.class_of(*handle))
+                .collect::<Result<_, _>>()?,
+        })
     }
 
     fn each_ballot(&mut self, mut change: impl FnMut(&mut u64)) {
@@ -143,7 +165,7 @@ impl Path {
             words.push(datum.pattern.into());
             words.extend(datum.ballots.iter().map(|ballot| rank(numbers, *ballot)));
             words.extend(datum.names.iter().map(|name| u64::from(*name)));
-            words.extend(datum.voters.iter().map(|set| u64::from(*set)));
+            words.extend(datum.voters.iter().chain(&datum.logs).map(|number| u64::from(*number)));
         }
         words
     }
@@ -170,9 +192,12 @@ impl Path {
     /// Returns the paths whose next answer is a datum of some shape, in each order of the ballots.
     pub(super) fn given(&self, shape: &Shape, voters: &[u8]) -> Vec<Self> {
         let (pattern, names) = (shape.pattern, shape.names.to_vec());
-        let blank = Datum { pattern, ballots: Vec::new(), names, voters: voters.to_vec() };
+        let logs = (self.handles.len()..).take(shape.logs.len()).map(|next| next as u8).collect();
+        let blank = Datum { pattern, ballots: Vec::new(), names, voters: voters.to_vec(), logs };
 
-        let mut paths = vec![(self.clone().with(Answer::Content(blank)), 0)];
+        let mut first = self.clone().with(Answer::Content(blank));
+        first.handles.extend(&shape.logs);
+        let mut paths = vec![(first, 0)];
         for &class in &shape.ballots {
             let mut longer = Vec::new();
             for (path, last) in paths {

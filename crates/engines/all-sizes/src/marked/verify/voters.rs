@@ -11,7 +11,8 @@ pub(super) const LESS: Orders = 1;
 pub(super) const EQUAL: Orders = 2;
 pub(super) const GREATER: Orders = 4;
 
-/// What is known of the size of a set of voters. Only an `Empty` set is empty.
+/// What is known of the size of a set of voters. Only an `Empty` set is empty, but a table of
+/// indices may also be `Unknown` and empty.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Size {
     Empty,
@@ -64,6 +65,8 @@ pub(super) enum Use {
     FallsShort { threshold: usize },
     /// The size is found to be at least a threshold.
     Reaches { threshold: usize },
+    /// So many processes are found to have reached the length of L in a table of indices.
+    Copies { threshold: usize },
     /// An entry is the highest in an order. The dict may be known to have reached a threshold.
     Picks { entry: usize, order: u32, reached: Option<usize> },
 }

@@ -1,0 +1,74 @@
+//! The section "Logs" of decision 0079.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+
+use super::closure::{Assumptions, explore};
+use super::open_world::{OpenWorld, Reaching, moves, unmarked};
+use super::rules::{Ending, Move, Rules};
+use super::voters::Use;
+use crate::marked::log_classes::{Chain, Length};
+
+/// Lemma 6. Checks that no handler fails, and that a term and an index name at most one entry.
+pub(super) fn check_entries(rules: &Rules) -> Result<(), String> {
+    if rules.moves.items.iter().any(|step| step.ending == Ending::Failure) {
+        return Err("a handler can fail".into());
+    }
+
+    let open = OpenWorld::new(rules, unmarked(false, &|_, _| false));
+    let duty = open.duty(open.doing(|step| step.log_use.rivals.contains(&Chain::MARKED)));
+    let election = duty.as_ref().and_then(|duty| open.last_quorum(duty));
+    let quorums = [election.as_ref(), None];
+
+    let mut has_rival = false;
+    let assumed = Assumptions { quorums, duty_of_owner: duty.as_ref(), ..open.assumed };
+    explore(rules, assumed, |action, is_due| {
+        has_rival |= rules.step(action.arrow).log_use.rivals.len() > usize::from(is_due);
+    });
+    if has_rival {
+        return Err("two entries can have the same term and index".into());
+    }
+    Ok(())
+}
+
+/// Checks that no two outputs differ at any index.
+pub(super) fn check_agreement(rules: &Rules) -> Result<(), String> {
+    fn decisive(step: &Move) -> &[Chain] {
+        if step.log_use.counts_copies { &step.log_use.outputs } else { &[] }
+    }
+
+    // Lemma 7.
+    let without_decisive = moves(rules, unmarked(false, &|step, _| !decisive(step).is_empty()));
+    if without_decisive.iter().any(|step| !step.log_use.outputs.is_empty()) {
+        return Err("entries can be applied without a decisive step".into());
+    }
+
+    let is_too_low =
+        |step: &Move, _| decisive(step).iter().any(|chain| chain.term == Some(Ordering::Less));
+    let open = OpenWorld::new(rules, unmarked(false, &is_too_low));
+    let marked_steps = open.doing(|step| decisive(step).contains(&Chain::MARKED));
+
+    let mut by_threshold = BTreeMap::<usize, Vec<Reaching>>::new();
+    for &action in marked_steps.iter().filter(|action| action.is_owner) {
+        let uses = &open.step(action).log.uses;
+        let index = uses.iter().position(|(_, used)| matches!(used, Use::Copies { .. }));
+        let test = (action, index.ok_or("entries can be applied that no quorum has")?);
+        by_threshold.entry(open.threshold_of(test)).or_default().push(test);
+    }
+
+    let duty = open.duty(marked_steps);
+    let election = duty.as_ref().and_then(|duty| open.last_quorum(duty));
+    for (threshold, tests) in by_threshold {
+        let (deeds, _) = open.deeds(tests).ok_or("copies are counted in a forgotten set")?;
+        let copies = open.marked(&rules.arithmetic.thresholds[threshold], Some(deeds));
+
+        let quorums = [Some(&copies), election.as_ref()];
+        let possible =
+            moves(rules, Assumptions { quorums, duty_of_owner: duty.as_ref(), ..open.assumed });
+        let mut outputs = possible.iter().flat_map(|step| &step.log_use.outputs);
+        if outputs.any(|chain| chain.fork == Some(Length::Short)) {
+            return Err("two different entries can be applied in one slot".into());
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,168 @@
+"""What a handler gets in place of an index of a log, in a proof for all lengths.
+
+The prover knows an index by a *handle*, and answers each comparison in every way that it cannot
+rule out. Of the result of arithmetic nothing is known, and so that may be any number.
+"""
+
+from __future__ import annotations
+
+import numbers
+from typing import Any, NoReturn
+
+from quorate._api.values import Value
+from quorate._proofs.stand_ins import dialogue
+
+#: The largest constant that can be added in every step of a run, without leaving 32 bits.
+_INCREMENT_MAX = 1000
+
+
+def ask(question: str, *operands: Any) -> Any:
+    """Returns the answer to a `LogQuestion` of `machine.rs`."""
+    if not operands:
+        return dialogue().ask({"Log": question})
+    return dialogue().ask({"Log": {question: operands if operands[1:] else operands[0]}})
+
+
+def fact(question: str, *handles: int) -> Any:
+    """Does the same for a question that has only one true answer, and so is asked only once."""
+    facts = dialogue().facts
+    if (question, *handles) not in facts:
+        facts[question, *handles] = ask(question, *handles)
+    return facts[question, *handles]
+
+
+def _refuse(*_: object) -> NoReturn:
+    dialogue().refuse(
+        "needs the value of an index or a counter. A handler may only copy and compare those, add "
+        "to them and subtract from them, and use them in a slice of a q.Log"
+    )
+
+
+class Index:
+    """An `int` that is an index of a log, or a counter."""
+
+    __slots__ = ("_half_of", "_handle", "_is_natural", "_question")
+
+    #: The prover's number for it, once that is needed.
+    _handle: int | None
+    #: What gets that number.
+    _question: tuple[Any, ...]
+    #: Whether it is known not to be negative. Only then can it have a handle.
+    _is_natural: bool
+    #: For the `prev_index` and the `len` of some entries: which of the two it is, and their owner.
+    _half_of: tuple[str, Any] | None
+
+    @classmethod
+    def _unknown(cls, is_natural: bool = True, question: tuple[Any, ...] = ("AnyIndex",)) -> Index:
+        index = object.__new__(cls)
+        index._handle, index._question = None, question
+        index._is_natural, index._half_of = is_natural, None
+        return index
+
+    @classmethod
+    def _of(cls, handle: int) -> Index:
+        index = cls._unknown()
+        index._handle = handle
+        return index
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return int
+
+    def _as_end(self) -> int:
+        """Returns its handle. A negative index counts from the end of a log, so it may be any."""
+        if self._handle is not None:
+            return self._handle
+
+        # In a loop over processes it may be another index in each round.
+        dialogue().check_outside_loop()
+        handle: int = ask(*self._question)
+        if self._is_natural:
+            self._handle = handle
+        return handle
+
+    def _is_below(self, other: Index) -> bool:
+        if self is other:
+            return False
+        if not (self._is_natural and other._is_natural):
+            return dialogue().choose(2) == 1
+        low, high = self._as_end(), other._as_end()
+        return low != high and bool(fact("IsBelow", low, high))
+
+    def __lt__(self, other: object) -> Any:
+        index = _operand(other)
+        return NotImplemented if index is None else self._is_below(index)
+
+    def __gt__(self, other: object) -> Any:
+        index = _operand(other)
+        return NotImplemented if index is None else index._is_below(self)
+
+    def __le__(self, other: object) -> Any:
+        index = _operand(other)
+        return NotImplemented if index is None else not index._is_below(self)
+
+    def __ge__(self, other: object) -> Any:
+        index = _operand(other)
+        return NotImplemented if index is None else not self._is_below(index)
+
+    def __eq__(self, other: object) -> Any:
+        index = _operand(other)
+        if index is None:
+            return NotImplemented
+        return not self._is_below(index) and not index._is_below(self)
+
+    def __bool__(self) -> bool:
+        return not self == 0
+
+    def __add__(self, other: object) -> Any:
+        if type(other) in (int, bool, Value):
+            assert isinstance(other, int)
+            return Index._unknown(self._is_natural and 0 <= other <= _INCREMENT_MAX)
+
+        index = _operand(other)
+        if index is None:
+            return NotImplemented
+        match self._half_of, index._half_of:
+            case (half, entries), (other_half, same) if half != other_half and entries is same:
+                return entries.last_index
+        return Index._unknown(is_natural=False)
+
+    def __sub__(self, other: object) -> Any:
+        return NotImplemented if _operand(other) is None else Index._unknown(is_natural=False)
+
+    __radd__, __rsub__ = __add__, __sub__
+
+    def __deepcopy__(self, _: object = None) -> Index:
+        return self
+
+    __copy__ = __deepcopy__
+
+    __index__ = __int__ = __float__ = __abs__ = __round__ = __trunc__ = __floor__ = _refuse
+    __ceil__ = __pos__ = __neg__ = __invert__ = __mul__ = __rmul__ = __pow__ = __rpow__ = _refuse
+    __mod__ = __rmod__ = __divmod__ = __rdivmod__ = __truediv__ = __rtruediv__ = _refuse
+    __floordiv__ = __rfloordiv__ = __lshift__ = __rlshift__ = __rshift__ = __rrshift__ = _refuse
+    __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = __hash__ = __init__ = _refuse
+    __repr__ = __format__ = __getattr__ = __reduce_ex__ = __reduce__ = __getstate__ = _refuse
+    __sizeof__ = __dir__ = _refuse
+
+
+def _operand(thing: Any) -> Index | None:
+    """Returns the index that a number is, and `None` for anything that is no number."""
+    if type(thing) is Index:
+        return thing
+    if type(thing) in (int, bool, Value):
+        if thing == 0:
+            return Index._of(fact("Length", fact("Empty")))
+        return Index._unknown(thing > 0)
+
+    if isinstance(thing, numbers.Number):
+        dialogue().refuse("mixes an index with a name, a size or a fraction; use whole numbers")
+    return None
+
+
+def as_index(thing: object) -> Index:
+    """Returns the index that a handler has given to a log or a table."""
+    index = _operand(thing)
+    if index is None:
+        dialogue().refuse("gives a log or a q.Indices an index that is no int")
+    return index
