@@ -176,7 +176,7 @@ class Indices:
     """
 
     _first: int
-    #: The indices that differ from `_first`.
+    #: The indices that have been set, except for a 0 that changes nothing.
     _changed: dict[int, int]
 
     __init_subclass__ = classmethod(_refuse_subclass)  # type: ignore[assignment]
@@ -192,11 +192,9 @@ class Indices:
     def reached_by(self, count: int) -> int:
         """Returns the highest index that so many processes have reached, or else 0.
 
-        A leader must set its own index too. Raises `ValueError` unless `first` was 0.
+        Only indices that have been set count. So a leader must set its own too.
         """
         count = max(whole_number(count, "a number of processes"), 1)
-        if self._first:
-            raise ValueError("reached_by needs indices that begin at 0: write q.Indices()")
 
         # The result does not depend on the order of the dict, so reading that is not reported.
         indices = sorted(dict.values(self._changed), reverse=True)
@@ -209,7 +207,7 @@ class Indices:
     def __setitem__(self, process: int, index: int) -> None:
         whole_number(process, "a process")
         self._changed[process] = max(whole_number(index, "an index"), 0)
-        if self._changed[process] == self._first:
+        if self._changed[process] == self._first == 0:
             del self._changed[process]
 
     def __iter__(self) -> NoReturn:

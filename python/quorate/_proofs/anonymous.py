@@ -22,7 +22,7 @@ from quorate._api.values import Value
 from quorate._design.design import Design
 from quorate._proofs import maxima
 from quorate._proofs.claims import Agreement, claims_of
-from quorate._proofs.indices import Index
+from quorate._proofs.indices import Index, as_index
 from quorate._proofs.logs import Chain, Slice, Table
 from quorate._proofs.patterns import UNSET, Datum, Envelope, Patterns, Seen, ballot_of
 from quorate._proofs.stand_ins import (
@@ -40,6 +40,7 @@ from quorate._proofs.syntax import (
     check_loop,
     counters,
     dicts_by_sender,
+    ends_of_slices,
     holders_of_literal,
 )
 from quorate._proofs.voters import Reports, Voters, number_of
@@ -66,6 +67,7 @@ class Program:
         self.dicts_by_sender = dicts_by_sender(design.inspection.functions)
         self.has_log = design.problem.name == "replicated-log"
         self.counters = counters(design.inspection.functions) if self.has_log else set()
+        self.indices = ends_of_slices(design.inspection.functions) if self.has_log else set()
         self.patterns = Patterns()
         self.unset = self.patterns.datum(UNSET, "nothing")
 
@@ -132,6 +134,7 @@ class Step:
         self.program = program
         self.dialogue = Dialogue(answers)
         self.dialogue.may_hash = self._may_hash
+        self.dialogue.forgets_sizes = program.has_log
         self.is_boot = is_boot
         #: The index of the role, and the object on which the handler runs.
         self.role = 0
@@ -221,6 +224,9 @@ class Step:
 
     def stand_in(self, name: str, content: Any, frame: types.FrameType) -> Any:
         """Returns what an attribute gets in place of the content that a frame assigns to it."""
+        # The number 0 would be one more content, beside the class of indices that has it.
+        if type(content) is int and content == 0 and name in self.program.indices:
+            return as_index(content)
         if type(content) not in (set, dict) or len(content) > 1:
             return self.program.widened(name, content)
 

@@ -183,12 +183,11 @@ class Table(_Opaque):
 
     __slots__ = ("_register",)
 
-    #: The prover's number for it. It is `None` if the indices may not have begun at 0, and then
-    #: nothing is known of them.
-    _register: int | None
+    #: The prover's number for it.
+    _register: int
 
     @classmethod
-    def _of(cls, register: int | None) -> Table:
+    def _of(cls, register: int) -> Table:
         table = object.__new__(cls)
         table._register = register
         return table
@@ -199,7 +198,7 @@ class Table(_Opaque):
         if type(first) is int and first == 0:
             return cls._of(dialogue().ask("NewVoters"))
         as_index(first)
-        return cls._of(None)
+        return cls._of(dialogue().ask("ForgottenVoters"))
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
@@ -214,9 +213,6 @@ class Table(_Opaque):
 
     def reached_by(self, count: Any) -> Index:
         dialogue().check_outside_loop()
-        if self._register is None:
-            dialogue().refuse("calls reached_by on indices that may not begin at 0")
-
         threshold = Number({}, count) if type(count) is int else count
         is_formula = type(threshold) is Number and not threshold._is_float
         if not is_formula or threshold._counted or threshold._names():
@@ -230,15 +226,13 @@ class Table(_Opaque):
 
     def __getitem__(self, process: object) -> Index:
         party = self._party(process)
-        if self._register is None or party is None:
+        if party is None:
             return Index._unknown()
         return Index._unknown(question=("IndexOf", self._register, party))
 
     def __setitem__(self, process: object, index: object) -> None:
         dialogue().check_outside_loop()
         party, new = self._party(process), as_index(index)
-        if self._register is None:
-            return
         if party is None:
             dialogue().refuse("sets the index of a stored name; set only that of sender or self.me")
         ask("SetIndex", self._register, party, new._as_end())

@@ -116,7 +116,7 @@ class Machine:
         #: Whether the prover gives each process its one input. With a log or a problem of one's own
         #: there may be any number of them, so a timer that always runs stands for those.
         self.takes_inputs = not (design.problem.is_own or self.has_log)
-        self._requests = None if self.takes_inputs else self.program.declare("requests", "Timer")
+        self._requests = None if self.takes_inputs else self.program.declare("(requests)", "Timer")
 
         #: Whether the user's code has a `try` or a `with`. Only then is a step traced for them.
         self._may_catch = any(

@@ -165,10 +165,15 @@ class _Freezer:
 
     def _set(self, members: Any) -> Shape:
         self._note_mutable(members)
-        if not members:
-            return ("empty set",)
-        if type(members) is set:
+        if type(members) is set and members:
             self._refuse("a set of data in {}; only senders may be kept in a set")
+        if type(members) is set:
+            return ("empty set",)
+
+        if members._register is None:
+            if self._seen is None or not dialogue().forgets_sizes:
+                return ("empty set",)
+            members._register = dialogue().ask("NewVoters")
         if self._seen is None:
             self._refuse("a set of senders in {}; send only that the quorum is complete")
         self.registers.append(members._register)
@@ -202,9 +207,8 @@ class _Freezer:
         if self._seen is None or type(table) is Indices:
             self._refuse("a q.Indices in {}; make it in a handler, and keep it in memory")
         self._note_mutable(table)
-        if table._register is not None:
-            self.registers.append(table._register)
-        return "table", table._register is not None
+        self.registers.append(table._register)
+        return ("table",)
 
     def _sets_by_ballot(self, original: object, by_ballot: SetsByBallot) -> Shape:
         if self._seen is None:
@@ -290,8 +294,8 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
             return Chain._of(None)
         case "handle", stand_in:
             return stand_in._of(next(given.handles))
-        case "table", has_register:
-            return Table._of(next(given.registers) if has_register else None)
+        case ("table",):
+            return Table._of(next(given.registers))
 
     tag, kind, shapes = shape
     parts = [_thawed(part, given) for part in shapes]
@@ -334,8 +338,8 @@ def _text(shape: Shape, ballots: list[str], names: Iterator[bool], logs: Iterato
             return "Log()"
         case "handle", stand_in:
             return {Index: "{}", Slice: "Entries({})", Chain: "Log({})"}[stand_in].format(next(logs))
-        case "table", has_register:
-            return "Indices()" if has_register else "Indices(...)"
+        case ("table",):
+            return "Indices(...)"
 
     def text(part: Shape) -> str:
         return _text(part, ballots, names, logs)

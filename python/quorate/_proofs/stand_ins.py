@@ -79,6 +79,8 @@ class Dialogue:
         self.names = {ME: Name(0), SENDER: Name(0), EACH: Name(0)}
         #: Returns true if a frame may hash a name, because it makes a set or a dict of voters.
         self.may_hash: Callable[[types.FrameType], bool] = lambda _: False
+        #: Whether a set of voters with a register may be empty, which halves the states.
+        self.forgets_sizes = False
         #: The answers about logs so far, by their questions.
         self.facts: dict[tuple[Any, ...], Any] = {}
         _thread.dialogue = self

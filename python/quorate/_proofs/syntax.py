@@ -261,6 +261,16 @@ def counters(functions: Iterable[types.FunctionType]) -> set[str]:
     return names
 
 
+def ends_of_slices(functions: Iterable[types.FunctionType]) -> set[str]:
+    """Returns the attributes that seem to be indices of a log. A wrong guess costs the proof."""
+    ends = []
+    for definition in _definitions(functions):
+        for node in ast.walk(definition):
+            if isinstance(node, ast.Slice):
+                ends += [node.lower, node.upper]
+    return {end.attr for end in ends if isinstance(end, ast.Attribute)}
+
+
 def dicts_by_sender(functions: Iterable[types.FunctionType]) -> set[str]:
     """Returns the attributes that seem to be dicts by sender. A wrong guess costs the proof."""
     names = set()

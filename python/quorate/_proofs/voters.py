@@ -127,6 +127,11 @@ class Voters(Counted, metaclass=_SetType):
         party = self._new_member(member)
         dialogue().ask({"Add": [self._register, party]})
 
+    def __bool__(self) -> bool:
+        if self._register is not None and dialogue().forgets_sizes:
+            return dialogue().choose(2) == 1
+        return self._register is not None
+
 
 class Entries(Protocol):
     """Translates the entries of one step for the prover."""

@@ -16,6 +16,7 @@ use super::effort::{Effort, Interruption, Result};
 use super::executions::{Execution, Outcome, OwnVariable, Runner, Source, Stock};
 use super::handlers::Handlers;
 use super::log_classes::Length;
+use super::merging::merge_edges;
 use super::rules::{
     Content, ContentId, Counting, Edge, Ending, Entries, Flags, MAIN, MessageId, NOWHERE, Numbered,
     Rule, RuleId, Rules, Size, State, StateId, Stimulus,
@@ -41,7 +42,13 @@ pub(super) fn rules(
     loop {
         let mut lists = Lists::new(handlers, effort, &mut division, has_restarts);
         match lists.saturate() {
-            Ok(()) => return lists.into_rules(),
+            Ok(()) => {
+                let mut rules = lists.into_rules()?;
+                if rules.has_log {
+                    merge_edges(&mut rules);
+                }
+                return Ok(rules);
+            }
             Err(Interruption::NewParts) => {}
             Err(interruption) => return Err(interruption),
         }
@@ -338,6 +345,7 @@ impl<'a, 'm> Lists<'a, 'm> {
             Stimulus::Input(value) => vec![Event::Input(value)],
             Stimulus::Timer(timer) => vec![Event::Timer(timer)],
             Stimulus::Message(id) => self.messages[id].data(&[]).map(Event::Message).collect(),
+            Stimulus::AnyOf(_) => unreachable!("edges are merged once the lists are complete"),
         };
         let [event] = <[Event; 1]>::try_from(events).expect("a datum alone has one numbering");
         let logs = match stimulus {
@@ -549,6 +557,7 @@ impl<'a, 'm> Lists<'a, 'm> {
                 .map(|class| self.division.home(class.pattern))
                 .collect(),
             messages: self.messages.all,
+            unions: Vec::new(),
             thresholds: self.handlers.thresholds.all.clone(),
             rules: self.rules.all,
             edges,

@@ -5,13 +5,11 @@ use std::cmp::Ordering;
 use super::alarm::Alarm;
 use super::duties::Deeds;
 use super::log_classes::{Chain, Length, LogClass};
-use super::open_world::OpenWorld;
 use super::rules::{Counting, MessageId, Rule, Rules};
 use super::worlds::{Case, World};
 
 /// Returns the first fact of the usual argument that is false in a world with a wrong output.
-pub(super) fn cause(open: &OpenWorld<'_>, case: &Case, world: &World) -> Alarm {
-    let rules = open.worlds.rules;
+pub(super) fn cause(rules: &Rules, case: &Case, world: &World) -> Alarm {
     let copies = &case.quorums[0];
 
     if let Some(Deeds::Membership { deliveries, .. }) = copies.duty.as_ref().map(|duty| &duty.deeds)

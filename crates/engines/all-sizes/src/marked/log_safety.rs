@@ -6,15 +6,21 @@ use std::collections::BTreeMap;
 use super::alarm::Alarm;
 use super::duties::Deeds;
 use super::effort::Result;
+use super::log_alarms;
 use super::log_classes::{Chain, Length};
 use super::open_world::{OpenWorld, Test};
 use super::rules::{Counting, Ending, Rule, ThresholdId};
 use super::worlds::{Case, Drawer, Quorum, Runs, Worlds};
 
+/// Returns the open world of all runs, in which any process may draw c.
+pub(super) fn open_world<'a>(worlds: &'a Worlds<'a>) -> Result<OpenWorld<'a>> {
+    OpenWorld::new(worlds, Runs { drawer: Drawer::Anybody, lack: &|_, _| false })
+}
+
 /// Proves that no handler fails, and that no two appends make the same term and index. Each other
 /// proof about logs rests on that.
-pub(super) fn prove_unique_entries(worlds: &Worlds<'_>) -> Result<Option<Alarm>> {
-    let rules = worlds.rules;
+pub(super) fn prove_unique_entries(open: &OpenWorld<'_>) -> Result<Option<Alarm>> {
+    let (worlds, rules) = (open.worlds, open.worlds.rules);
     for rule in &rules.rules {
         if let Ending::Failure(text) = &rule.ending {
             return Ok(Some(Alarm::Fails(text.clone())));
@@ -22,7 +28,6 @@ pub(super) fn prove_unique_entries(worlds: &Worlds<'_>) -> Result<Option<Alarm>>
     }
 
     // L is what the first of two such appends makes, and the owner is its process.
-    let open = OpenWorld::new(worlds, Runs { drawer: Drawer::Anybody, lack: &|_, _| false })?;
     let duty_of_owner = open.duty(Deeds::AppendingMarked);
     let election = duty_of_owner.as_ref().and_then(|duty| open.quorum_before(duty));
     let threshold = election.as_ref().map(|quorum| quorum.threshold);
@@ -40,8 +45,8 @@ pub(super) fn prove_unique_entries(worlds: &Worlds<'_>) -> Result<Option<Alarm>>
 }
 
 /// Proves that of any two chains that are applied, one is a prefix of the other.
-pub(super) fn prove_agreement(worlds: &Worlds<'_>) -> Result<Option<Alarm>> {
-    let rules = worlds.rules;
+pub(super) fn prove_agreement(open: &OpenWorld<'_>) -> Result<Option<Alarm>> {
+    let (worlds, rules) = (open.worlds, open.worlds.rules);
     let decisive = |rule: &Rule, is_meant: fn(&Chain) -> bool| {
         rule.log_effects.is_decisive && rule.log_effects.applied.iter().any(is_meant)
     };
@@ -54,7 +59,7 @@ pub(super) fn prove_agreement(worlds: &Worlds<'_>) -> Result<Option<Alarm>> {
 
     // Of the chains that reach k and are applied in decisive steps, L has the lowest last term.
     let lack = |rule: &Rule, _| decisive(rule, |chain| chain.term < Some(Ordering::Equal));
-    let open = OpenWorld::new(worlds, Runs { drawer: Drawer::Anybody, lack: &lack })?;
+    let runs = Runs { drawer: Drawer::Anybody, lack: &lack };
     let duty_of_owner = open.duty(Deeds::ApplyingMarked);
     let election = duty_of_owner.as_ref().and_then(|duty| open.quorum_before(duty));
 
@@ -77,10 +82,10 @@ pub(super) fn prove_agreement(worlds: &Worlds<'_>) -> Result<Option<Alarm>> {
         let quorums = [copies].into_iter().chain(election.clone()).collect();
         let case = Case { quorums, duty_of_owner: duty_of_owner.clone() };
 
-        let world = worlds.of_case(open.runs, &case)?;
+        let world = worlds.of_case(runs, &case)?;
         let mut applied = world.rules(rules).flat_map(|rule| &rule.log_effects.applied);
         if applied.any(|chain| chain.fork == Some(Length::Short)) {
-            return Ok(Some(super::log_alarms::cause(&open, &case, &world)));
+            return Ok(Some(log_alarms::cause(rules, &case, &world)));
         }
     }
     Ok(None)

@@ -26,6 +26,7 @@ mod log_alarms;
 mod log_classes;
 mod log_questions;
 mod log_safety;
+mod merging;
 mod open_world;
 mod prover;
 mod rules;

@@ -281,8 +281,9 @@ impl<'a> Prover<'a> {
         Ok(Outcome { agreement, alarms })
     }
 
-    fn log_alarms(&self, worlds: &Worlds<'_>) -> Result<Vec<(String, Alarm)>> {
-        let of_entries = log_safety::prove_unique_entries(worlds)?;
+    fn log_alarms<'w>(&self, worlds: &'w Worlds<'w>) -> Result<Vec<(String, Alarm)>> {
+        let open = log_safety::open_world(worlds)?;
+        let of_entries = log_safety::prove_unique_entries(&open)?;
 
         let mut alarms = Vec::new();
         for name in &self.theorem.requirements {
@@ -293,7 +294,7 @@ impl<'a> Prover<'a> {
                     assert_eq!(own.claim, Claim::OneLeader, "with a log, no value is decided");
                     safety::prove_one_leader(worlds, index)?
                 }
-                None if name == LOG_AGREEMENT => log_safety::prove_agreement(worlds)?,
+                None if name == LOG_AGREEMENT => log_safety::prove_agreement(&open)?,
                 None => None,
             };
             alarms.extend(alarm.map(|alarm| (name.clone(), alarm)));

@@ -89,6 +89,8 @@ pub(super) enum Stimulus {
     /// The timer with this index among the variables fires.
     Timer(usize),
     Message(MessageId),
+    /// Any message of the union with this index arrives (`merging.rs`).
+    AnyOf(usize),
 }
 
 /// What a step does with sets of voters, each of which is in a register. The first registers have
@@ -275,11 +277,13 @@ pub(super) struct Rules {
     /// Each message that is sent, and the home of each.
     pub(super) messages: Vec<Class>,
     pub(super) homes: Vec<usize>,
+    /// The sets of messages that merged edges have.
+    pub(super) unions: Vec<Vec<MessageId>>,
     /// The first is the majority, which defines when a value is chosen.
     pub(super) thresholds: Vec<Threshold>,
 
     pub(super) rules: Vec<Rule>,
-    /// The edges from each state, sorted by their stimuli.
+    /// The edges from each state, sorted by their stimuli unless they are merged.
     pub(super) edges: Vec<Vec<Edge>>,
     /// For a family of dicts and an order: the entries that may be at most each entry.
     pub(super) at_most: FxHashMap<(u32, u32), Vec<Entries>>,

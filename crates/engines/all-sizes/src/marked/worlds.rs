@@ -12,7 +12,8 @@ use super::arithmetic::Facts;
 use super::duties::{Duty, Step};
 use super::effort::{Effort, Result};
 use super::rules::{
-    ContentId, Counting, Edge, Ending, Entries, Numbered, Rule, RuleId, Rules, StateId, ThresholdId,
+    ContentId, Counting, Edge, Ending, Entries, MessageId, Numbered, Rule, RuleId, Rules, StateId,
+    Stimulus, ThresholdId,
 };
 
 /// The most marked quorums of a case.
@@ -43,6 +44,10 @@ impl Kinds {
     /// Returns those that are owners, or those that are not.
     fn owning(self, is_owner: bool) -> Self {
         Self(self.0 & if is_owner { Self::OWNERS.0 } else { !Self::OWNERS.0 })
+    }
+
+    fn contains(self, kind: Kind) -> bool {
+        self.0 >> kind.0 & 1 == 1
     }
 
     pub(super) fn iter(self) -> impl Iterator<Item = Kind> {
@@ -98,7 +103,7 @@ pub(super) struct Node {
 pub(super) struct World {
     pub(super) nodes: Numbered<Node>,
     /// For each message, the kinds that send it to another process, and those that send it to the
-    /// owner.
+    /// owner. The same follows for each union of messages.
     pub(super) senders: Vec<[Kinds; 2]>,
     /// The rules that some process follows, each with whether that is the owner.
     pub(super) followed: BTreeSet<(RuleId, bool)>,
@@ -136,6 +141,8 @@ pub(super) struct Worlds<'a> {
     effective: Vec<Vec<Edge>>,
     /// For each variable, whether a step of another part reads it.
     is_shared: Vec<bool>,
+    /// For each message, its own index and those of its unions among the `senders` of a world.
+    channels: Vec<Vec<usize>>,
 }
 
 impl<'a> Worlds<'a> {
@@ -150,7 +157,12 @@ impl<'a> Worlds<'a> {
             let is_void = |edge: &&Edge| edge.target == state && rules.rules[edge.rule].is_silent();
             effective.push(edges.iter().filter(|edge| !is_void(edge)).copied().collect());
         }
-        Self { rules, facts, effort, effective, is_shared }
+
+        let mut channels = Vec::from_iter((0..rules.messages.len()).map(|message| vec![message]));
+        for (channel, union) in (rules.messages.len()..).zip(&rules.unions) {
+            union.iter().for_each(|message| channels[*message].push(channel));
+        }
+        Self { rules, facts, effort, effective, is_shared, channels }
     }
 
     /// Returns the world of some runs, without a marked quorum.
@@ -222,6 +234,7 @@ impl<'w> Closure<'w> {
             may_draw && rule.is_owner != Some(!is_owner) && !(runs.lack)(rule, is_owner)
         };
 
+        let channel_count = rules.messages.len() + rules.unions.len();
         let of_quorums = case.quorums.iter().map(|quorum| quorum.duty.as_ref());
         Self {
             worlds,
@@ -236,14 +249,11 @@ impl<'w> Closure<'w> {
             is_followed: vec![[false; 2]; rules.rules.len()],
             is_followed_without_duty: vec![[false; 2]; rules.rules.len()],
             lists_steps: false,
-            world: World {
-                senders: vec![Default::default(); rules.messages.len()],
-                ..World::default()
-            },
+            world: World { senders: vec![Default::default(); channel_count], ..World::default() },
             members: Vec::new(),
             offers: FxHashMap::default(),
             now: 1,
-            sent_at: vec![[0; 2]; rules.messages.len()],
+            sent_at: vec![[0; 2]; channel_count],
             visited_at: Vec::new(),
             changed: VecDeque::new(),
         }
@@ -361,8 +371,12 @@ impl<'w> Closure<'w> {
             }
 
             let rule = &worlds.rules.rules[edge.rule];
-            let (mut newest, senders) = match rule.message() {
-                Some(message) => (self.sent_at[message][who], self.world.senders[message][who]),
+            let channel = match rule.stimulus {
+                Stimulus::AnyOf(union) => Some(worlds.rules.messages.len() + union),
+                _ => rule.message(),
+            };
+            let (mut newest, senders) = match channel {
+                Some(channel) => (self.sent_at[channel][who], self.world.senders[channel][who]),
                 None => (1, Kinds(1)),
             };
             if senders == Kinds(0) {
@@ -426,11 +440,22 @@ impl<'w> Closure<'w> {
         let kept = Few::from_iter(rule.kept.iter().map(|kept| registers[usize::from(*kept)]));
         self.reach(target, &kept);
         for (message, is_for_owner) in step.deliveries(rule) {
-            let senders = &mut self.world.senders[message][usize::from(is_for_owner)];
-            if senders.0 >> node.kind.0 & 1 == 0 {
-                senders.0 |= 1 << node.kind.0;
-                self.now += 1;
-                self.sent_at[message][usize::from(is_for_owner)] = self.now;
+            self.send(message, usize::from(is_for_owner), node.kind);
+        }
+    }
+
+    fn send(&mut self, message: MessageId, who: usize, sender: Kind) {
+        let worlds = self.worlds;
+        if self.world.senders[message][who].contains(sender) {
+            return;
+        }
+
+        self.now += 1;
+        for &channel in &worlds.channels[message] {
+            let senders = &mut self.world.senders[channel][who];
+            if !senders.contains(sender) {
+                senders.0 |= 1 << sender.0;
+                self.sent_at[channel][who] = self.now;
             }
         }
     }

@@ -75,7 +75,8 @@ impl Builder<'_> {
         }
 
         self.message_ids.insert(shape.clone(), id);
-        self.rules.messages.push(Message { form: self.handlers.form(&shape), shape, home });
+        let form = self.handlers.form(&shape);
+        self.rules.messages.push(Message { form, shape, home, unions: Vec::new() });
         Ok(id)
     }
 

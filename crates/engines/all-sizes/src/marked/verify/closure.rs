@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use quorate_threshold::voting::machine::{Audience, Party};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::rules::{Arrow, Ending, Move, Rules, Table};
+use super::rules::{Arrow, Ending, Move, Rules, Table, Trigger};
 use super::voters::Use;
 use crate::marked::Few;
 
@@ -102,6 +102,8 @@ fn set_bit(members: &mut Members, bit: usize) {
 enum Supply {
     /// A message, and whether its receiver is the owner.
     Message(usize, bool),
+    /// The same for any message of a union.
+    Union(usize, bool),
     /// A content of a variable, in one kind of process.
     Content(Kind, usize, Option<usize>),
 }
@@ -191,6 +193,12 @@ impl<'a> Search<'a> {
             return;
         }
 
+        if let Supply::Message(message, is_for_owner) = supply {
+            for &union in &self.rules.messages[message].unions {
+                self.provide(Supply::Union(union, is_for_owner), kind);
+            }
+        }
+
         // Further marks matter only to a move that uses voters.
         let cares = |(_, arrow): &&(usize, Arrow)| {
             before.is_none() || !self.rules.step(*arrow).log.uses.is_empty()
@@ -244,7 +252,15 @@ impl<'a> Search<'a> {
     fn needs(step: &Move, kind: Kind) -> impl Iterator<Item = Supply> {
         let reads =
             step.reads.iter().map(move |&(variable, shape)| Supply::Content(kind, variable, shape));
-        reads.chain(step.message().map(|message| Supply::Message(message, kind.is_owner)))
+        reads.chain(Self::arrival(step, kind))
+    }
+
+    fn arrival(step: &Move, kind: Kind) -> Option<Supply> {
+        match step.trigger {
+            Trigger::Message(message) => Some(Supply::Message(message, kind.is_owner)),
+            Trigger::Union(union) => Some(Supply::Union(union, kind.is_owner)),
+            _ => None,
+        }
     }
 
     fn expand(&mut self, index: usize, is_new: bool) {
@@ -272,9 +288,11 @@ impl<'a> Search<'a> {
         }
 
         let action = Action { is_owner: kind.is_owner, from, arrow, answers_owner: false };
-        let Some(message) = step.message() else { return self.act(index, action, [false; 2]) };
+        let Some(arrival) = Self::arrival(step, kind) else {
+            return self.act(index, action, [false; 2]);
+        };
 
-        let marks = self.supplies[&Supply::Message(message, kind.is_owner)];
+        let marks = self.supplies[&arrival];
         for (answers_owner, marks) in [false, true].into_iter().zip(marks) {
             if let Some(marks) = marks.filter(|_| step.needs_owner[1] != Some(!answers_owner)) {
                 self.act(index, Action { answers_owner, ..action }, marks);

@@ -9,13 +9,20 @@ use super::rules::{Ending, Move, Rules};
 use super::voters::Use;
 use crate::marked::log_classes::{Chain, Length};
 
-/// Lemma 6. Checks that no handler fails, and that a term and an index name at most one entry.
-pub(super) fn check_entries(rules: &Rules) -> Result<(), String> {
+/// Checks that no handler fails, and with `forbids_disagreement` also the agreement of the logs.
+pub(super) fn check(rules: &Rules, forbids_disagreement: bool) -> Result<(), String> {
     if rules.moves.items.iter().any(|step| step.ending == Ending::Failure) {
         return Err("a handler can fail".into());
     }
 
     let open = OpenWorld::new(rules, unmarked(false, &|_, _| false));
+    check_entries(&open)?;
+    if forbids_disagreement { check_agreement(&open) } else { Ok(()) }
+}
+
+/// Lemma 6. Checks that a term and an index name at most one entry.
+fn check_entries(open: &OpenWorld<'_>) -> Result<(), String> {
+    let rules = open.rules;
     let duty = open.duty(open.doing(|step| step.log_use.rivals.contains(&Chain::MARKED)));
     let election = duty.as_ref().and_then(|duty| open.last_quorum(duty));
     let quorums = [election.as_ref(), None];
@@ -32,12 +39,13 @@ pub(super) fn check_entries(rules: &Rules) -> Result<(), String> {
 }
 
 /// Checks that no two outputs differ at any index.
-pub(super) fn check_agreement(rules: &Rules) -> Result<(), String> {
+fn check_agreement(open: &OpenWorld<'_>) -> Result<(), String> {
     fn decisive(step: &Move) -> &[Chain] {
         if step.log_use.counts_copies { &step.log_use.outputs } else { &[] }
     }
 
     // Lemma 7.
+    let rules = open.rules;
     let without_decisive = moves(rules, unmarked(false, &|step, _| !decisive(step).is_empty()));
     if without_decisive.iter().any(|step| !step.log_use.outputs.is_empty()) {
         return Err("entries can be applied without a decisive step".into());
@@ -45,7 +53,7 @@ pub(super) fn check_agreement(rules: &Rules) -> Result<(), String> {
 
     let is_too_low =
         |step: &Move, _| decisive(step).iter().any(|chain| chain.term == Some(Ordering::Less));
-    let open = OpenWorld::new(rules, unmarked(false, &is_too_low));
+    let assumed = unmarked(false, &is_too_low);
     let marked_steps = open.doing(|step| decisive(step).contains(&Chain::MARKED));
 
     let mut by_threshold = BTreeMap::<usize, Vec<Reaching>>::new();
@@ -64,7 +72,7 @@ pub(super) fn check_agreement(rules: &Rules) -> Result<(), String> {
 
         let quorums = [Some(&copies), election.as_ref()];
         let possible =
-            moves(rules, Assumptions { quorums, duty_of_owner: duty.as_ref(), ..open.assumed });
+            moves(rules, Assumptions { quorums, duty_of_owner: duty.as_ref(), ..assumed });
         let mut outputs = possible.iter().flat_map(|step| &step.log_use.outputs);
         if outputs.any(|chain| chain.fork == Some(Length::Short)) {
             return Err("two different entries can be applied in one slot".into());

@@ -12,6 +12,7 @@ mod handlers;
 mod lists;
 mod log_steps;
 mod logs;
+mod merging;
 mod moves;
 mod open_world;
 mod rules;
@@ -62,18 +63,17 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     let claims = |names: &[&str]| standard.iter().any(|name| names.contains(name));
 
     let facts = checked_facts(certificate)?;
-    let rules = lists::build(certificate, machine, facts)?;
+    let mut rules = lists::build(certificate, machine, facts)?;
+    let rule_count = rules.arrows.iter().map(Vec::len).sum();
 
     // No rule follows a failure, so any requirement would hold vacuously after one.
     if has_log {
-        logs::check_entries(&rules)?;
+        merging::merge_arrows(&mut rules);
+        logs::check(&rules, claims(&[LOG_AGREEMENT]))?;
     } else {
         safety::check_decisions(&rules, &certificate.decisive, claims(&AGREEMENT))?;
     }
 
-    if claims(&[LOG_AGREEMENT]) {
-        logs::check_agreement(&rules)?;
-    }
     for leadership in leaderships {
         safety::check_one_leader(&rules, leadership)?;
     }
@@ -86,7 +86,7 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     if claims(&[TERMINATION]) {
         termination::check(&rules)?;
     }
-    Ok(rules.arrows.iter().map(Vec::len).sum())
+    Ok(rule_count)
 }
 
 /// Returns the facts of a certificate, if each is proved for the sizes of the theorem.

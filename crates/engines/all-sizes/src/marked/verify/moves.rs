@@ -72,6 +72,7 @@ impl<'r, 'a> Run<'r, 'a> {
             Trigger::Message(index) => {
                 Path::new(Event::Boot, Some(&builder.rules.messages[index].shape), &sizes)
             }
+            Trigger::Union(_) => unreachable!("arrows are merged after the last job"),
         };
 
         let mut run = Self { builder, state, trigger, sets_of, outcome: Outcome::default() };

@@ -96,6 +96,8 @@ pub(super) enum Trigger {
     Input(u8),
     Timer(usize),
     Message(usize),
+    /// Any of the messages that are in this union.
+    Union(usize),
     Crash,
 }
 
@@ -180,6 +182,8 @@ pub(super) struct Message {
     /// Its text whatever the marks are, as in the certificate.
     pub(super) form: String,
     pub(super) home: usize,
+    /// The unions of merged arrows that have it.
+    pub(super) unions: Vec<usize>,
 }
 
 /// The thresholds that were met, and the facts that are proved.
