@@ -44,6 +44,7 @@ SECTIONS = {
     "Running checks": "check sweep run replay judge Verdict",
     "Base classes": "Protocol Service Rounds ThresholdRounds",
     "Declaring": "role durable action parameter Clocks",
+    "Logs": "Log Entries Indices",
     "Waiting": "timeout sleep until gather quorum spawn",
     "Services": "services.KeyValueStore services.Lease services.FencedLease services.Queue",
     "Grading": "grade homework_tests Grade TestResult",

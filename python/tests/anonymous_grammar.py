@@ -356,7 +356,7 @@ def source(seed):
     return filled(quorums, *styles, *twists)
 
 
-def finished_proof(cls, require):
+def finished_proof(cls, require, first_budget=0):
     """Returns the verdict for all sizes, with little time for the searches after a failed proof.
 
     A budget may also end the proof itself, which would make "not proved" say nothing. So it is
@@ -364,7 +364,7 @@ def finished_proof(cls, require):
     An alarm does not show that, because it is also reported if the budget ends the second attempt,
     which has one part. A refusal shows it, and so does any result of a search.
     """
-    for budget in "0.5s", "1.5s", "4s", "10s", "30s", "120s":
+    for budget in ("0.5s", "1.5s", "4s", "10s", "30s", "120s")[first_budget:]:
         try:
             verdict = q.check(cls, all_sizes=True, require=require, budget=budget)
         except q.UnfinishedError as error:

@@ -34,6 +34,7 @@ SLOW_RIGHT = [
     "paxos/right/tuples",
     "phase-king/right/counter",
     "raft-election/right/roles",
+    "raft-for-all-sizes/right/forwarding",
 ]
 SLOW_WRONG = [
     "ben-or/wrong/decides-on-two",
@@ -51,6 +52,8 @@ SLOW_WRONG = [
     "raft-election/wrong/deposed-ignores-timer",
     "raft-election/wrong/deposed-only-waits",
     "raft-election/wrong/deposed-waits-an-hour",
+    "raft-for-all-sizes/wrong/compares-lengths",
+    "raft-for-all-sizes/wrong/votes-for-any-log",
 ]
 
 

@@ -12,7 +12,7 @@ import sys
 
 import book
 import pytest
-from conftest import ROOT
+from conftest import ROOT, cases
 
 DOCS = ROOT / "docs"
 IS_UPDATE = "UPDATE_GOLDEN" in os.environ
@@ -23,6 +23,7 @@ PAGES = [
     "tutorials/check-a-history.md",
     "tutorials/check-a-library.md",
     "tutorials/explore-paxos.md",
+    "tutorials/prove-raft.md",
     "tutorials/python-protocol.md",
     "how-to/asyncio.md",
     "how-to/byzantine-faults.md",
@@ -55,7 +56,7 @@ def expect_text(path, text):
     )
 
 
-@pytest.mark.parametrize("page", PAGES)
+@pytest.mark.parametrize("page", cases(PAGES, slow=["tutorials/prove-raft.md"]))
 def test_a_page_does_what_it_shows(page, tmp_path):
     expect_text(DOCS / page, book.follow(DOCS / page, tmp_path))
 

@@ -485,7 +485,7 @@ class Protocol(Base):
     @overload
     def apply(self, slot: int, command: tuple[int, int, int] | None) -> None: ...
 
-    def apply(self, slot: Any, command: Any = ...) -> None:
+    def apply(self, slot: int | Entries, command: Any = ...) -> None:
         """Applies a slot of a replicated log, counted from 1, or each entry of a slice of a `Log`.
 
         `command` is `(client, number, value)` for the `number`-th input of the process `client`,

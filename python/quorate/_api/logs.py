@@ -36,7 +36,7 @@ def _new(cls: type, *arguments: Any) -> Any:
 
 
 def _refuse_subclass(cls: type) -> NoReturn:
-    raise TypeError(f"{cls.__base__} has no subclasses: keep one in an attribute instead")
+    raise TypeError(f"q.{cls.__bases__[0].__name__} has no subclasses: keep one in an attribute instead")
 
 
 def whole_number(number: Any, what: str) -> int:
@@ -74,7 +74,8 @@ class Entries:
     _prev_term: Ballot
     _entries: tuple[Entry, ...]
 
-    __init_subclass__ = classmethod(_refuse_subclass)  # type: ignore[assignment]
+    def __init_subclass__(cls) -> None:
+        _refuse_subclass(cls)
 
     @property
     def last_index(self) -> int:
@@ -102,7 +103,8 @@ class Log:
 
     _entries: tuple[Entry, ...]
 
-    __init_subclass__ = classmethod(_refuse_subclass)  # type: ignore[assignment]
+    def __init_subclass__(cls) -> None:
+        _refuse_subclass(cls)
 
     def __new__(cls) -> Log:
         log: Log = _new(cls)
@@ -179,7 +181,8 @@ class Indices:
     #: The indices that have been set, except for a 0 that changes nothing.
     _changed: dict[int, int]
 
-    __init_subclass__ = classmethod(_refuse_subclass)  # type: ignore[assignment]
+    def __init_subclass__(cls) -> None:
+        _refuse_subclass(cls)
 
     def __new__(cls, first: int = 0) -> Indices:
         indices: Indices = _new(cls, first)

@@ -27,6 +27,7 @@ from quorate import _core
 from quorate._api import instants
 from quorate._api.ballots import HIDDEN, Ballot, ballot_with_key
 from quorate._api.counts import Count, Votes
+from quorate._api.logs import Entries, Log
 from quorate._api.values import Process, Value
 from quorate._errors import Unfreezable
 from quorate._freezing import watched_containers
@@ -97,6 +98,23 @@ class Form(NamedTuple):
     restore: Callable[[Any], Any]
     #: A mutable object may be in a state only once, because thawing would make two of it.
     is_mutable: bool
+
+
+def _log(entries: tuple[Any, ...]) -> Log:
+    log = Log()
+    log._entries = entries
+    return log
+
+
+#: These have their entries as their parts, so that a report shows no further brackets.
+_FORMS_OF_LOGS = {
+    Log: Form(lambda log: log._entries, _log, True),
+    Entries: Form(
+        lambda part: (part.prev_index, part._prev_term, *part._entries),
+        lambda parts: Entries(parts[0], parts[1], parts[2:]),
+        False,
+    ),
+}
 
 
 class _Registry:
@@ -181,6 +199,8 @@ class _Registry:
         if isinstance(example, tuple) and hasattr(cls, "_fields"):
             form = Form(_fields_of, cls._make, False)
             fields = cls._fields
+        elif cls in _FORMS_OF_LOGS:
+            form, fields = _FORMS_OF_LOGS[cls], ()
         else:
             form = _standard_form(cls) or _instance_form(example)
             fields = _dataclass_fields(cls)

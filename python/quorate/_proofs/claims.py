@@ -50,7 +50,11 @@ Claim = Agreement | OneLeader
 
 def claims_of(design: Design) -> list[Claim]:
     """Returns a claim for each invariant that follows from one."""
-    if design.in_rounds or design.problem.name not in ("consensus", "replicated-log", "unspecified"):
+    if design.in_rounds or design.problem.name not in (
+        "consensus",
+        "replicated-log",
+        "unspecified",
+    ):
         return []
     return [claim for predicate in design.predicates if (claim := _claim(design, predicate))]
 

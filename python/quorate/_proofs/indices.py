@@ -25,23 +25,23 @@ def ask(question: str, *operands: Any) -> Any:
 
 def fact(question: str, *handles: int) -> Any:
     """Does the same for a question that has only one true answer, and so is asked only once."""
-    facts = dialogue().facts
-    if (question, *handles) not in facts:
-        facts[question, *handles] = ask(question, *handles)
-    return facts[question, *handles]
+    facts, key = dialogue().facts, (question, *handles)
+    if key not in facts:
+        facts[key] = ask(question, *handles)
+    return facts[key]
 
 
 def _refuse(*_: object) -> NoReturn:
     dialogue().refuse(
-        "needs the value of an index or a counter. A handler may only copy and compare those, add "
-        "to them and subtract from them, and use them in a slice of a q.Log"
+        "needs the number of an index, a counter or an input. A handler may only copy and compare "
+        "those, add to them and subtract from them, and use them in a slice of a q.Log"
     )
 
 
 class Index:
-    """An `int` that is an index of a log, or a counter."""
+    """An `int` that is an index of a log, a counter, or the value of a command."""
 
-    __slots__ = ("_half_of", "_handle", "_is_natural", "_question")
+    __slots__ = ("_half_of", "_handle", "_is_natural", "_is_value", "_question")
 
     #: The prover's number for it, once that is needed.
     _handle: int | None
@@ -49,15 +49,26 @@ class Index:
     _question: tuple[Any, ...]
     #: Whether it is known not to be negative. Only then can it have a handle.
     _is_natural: bool
+    #: Whether it is the `Value` of an input. A log is proved for all values at once.
+    _is_value: bool
     #: For the `prev_index` and the `len` of some entries: which of the two it is, and their owner.
     _half_of: tuple[str, Any] | None
+
+    def __init__(self, *_: object) -> None:
+        _refuse()
 
     @classmethod
     def _unknown(cls, is_natural: bool = True, question: tuple[Any, ...] = ("AnyIndex",)) -> Index:
         index = object.__new__(cls)
         index._handle, index._question = None, question
-        index._is_natural, index._half_of = is_natural, None
+        index._is_natural, index._half_of, index._is_value = is_natural, None, False
         return index
+
+    @classmethod
+    def _any_value(cls) -> Index:
+        value = cls._unknown()
+        value._is_value = True
+        return value
 
     @classmethod
     def _of(cls, handle: int) -> Index:
@@ -67,7 +78,7 @@ class Index:
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
-        return int
+        return Value if self._is_value else int
 
     def _as_end(self) -> int:
         """Returns its handle. A negative index counts from the end of a log, so it may be any."""
@@ -141,7 +152,7 @@ class Index:
     __ceil__ = __pos__ = __neg__ = __invert__ = __mul__ = __rmul__ = __pow__ = __rpow__ = _refuse
     __mod__ = __rmod__ = __divmod__ = __rdivmod__ = __truediv__ = __rtruediv__ = _refuse
     __floordiv__ = __rfloordiv__ = __lshift__ = __rlshift__ = __rshift__ = __rrshift__ = _refuse
-    __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = __hash__ = __init__ = _refuse
+    __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = __hash__ = _refuse
     __repr__ = __format__ = __getattr__ = __reduce_ex__ = __reduce__ = __getstate__ = _refuse
     __sizeof__ = __dir__ = _refuse
 

@@ -26,7 +26,7 @@ def _check_command(command: Any) -> None:
     if command is None:
         return
 
-    kind = type(command)
+    kind: Any = type(command)
     is_tuple = isinstance(command, tuple) and kind.__iter__ is tuple.__iter__
     if is_tuple and kind.__eq__ is tuple.__eq__ and tuple.__len__(command) == 3:
         client, number, value = command
@@ -34,7 +34,8 @@ def _check_command(command: Any) -> None:
         is_count = type(number) is int and 0 <= number < 2**32
         is_counter = type(number) is Index and number._is_natural
         is_value = type(value) in (Value, int) and 0 <= value < 65535
-        if is_client and (is_count or is_counter) and is_value:
+        is_input = type(value) is Index and value._is_value
+        if is_client and (is_count or is_counter) and (is_value or is_input):
             return
     dialogue().refuse(
         "has a command that this proof cannot show to be None or (client, number, value); take a "
@@ -53,12 +54,15 @@ class _Opaque:
             "of a log, give them to splice and apply, and ask reached_by for the index of a quorum"
         )
 
+    def __init__(self, *_: object) -> None:
+        self._refuse()
+
     def __iter__(self) -> Iterator[Any]:
         self._refuse()
 
     __len__ = __eq__ = __ne__ = __hash__ = __repr__ = __format__ = __getattr__ = _refuse
-    __init__ = __reduce_ex__ = __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse
-    __reversed__ = __contains__ = _refuse
+    __reduce_ex__ = __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse
+    __reversed__ = _refuse
 
 
 class Slice(_Opaque):

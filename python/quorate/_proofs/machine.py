@@ -24,6 +24,7 @@ from quorate._design.design import Design
 from quorate._errors import Cancelled, ProtocolError
 from quorate._proofs.anonymous import Program, Step, lazy_subclass
 from quorate._proofs.claims import OneLeader, claims_of
+from quorate._proofs.indices import Index
 from quorate._proofs.logs import Chain, Table
 from quorate._proofs.patterns import UNSET, Envelope
 from quorate._proofs.stand_ins import ME, SENDER, Dialogue, Interrupted, Name, Number, dialogue
@@ -220,8 +221,7 @@ class Machine:
                 cls.on_input(process, *[Value(value)][: role.takes_value])
             case {"Timer": index} if index == self._requests:
                 step.writes[index] = patterns.datum("may come", "a timer")
-                value = step.dialogue.choose(self.program.values) if role.takes_value else 0
-                cls.on_input(process, *[Value(value)][: role.takes_value])
+                cls.on_input(process, *([self._any_value(step)] if role.takes_value else []))
             case {"Timer": index}:
                 cls.on_timer(process, patterns.data(self.program.timers[index]))
             case {"Message": datum}:
@@ -233,6 +233,11 @@ class Machine:
                     step.dialogue.names[SENDER] = Name(sender)
                     message = message.content
                 cls.on_message(process, Number._of_process(SENDER), message)
+
+    def _any_value(self, step: Step) -> object:
+        if self.has_log:
+            return Index._any_value()
+        return Value(step.dialogue.choose(self.program.values))
 
     def _leads(self, step: Step, process: object, writes: list[Any]) -> list[tuple[int, int]]:
         """Returns each term that the process may have come to lead, with the index of its claim."""

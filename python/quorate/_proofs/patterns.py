@@ -1,8 +1,8 @@
 """Translates between a class's data and the patterns of the proof for all sizes and ballots.
 
 A *shape* is an immutable copy of some data, in which each ballot is replaced by its rank, and each
-name, set of voters, log and index by a placeholder. A *pattern* is the number of a shape. A *datum* is a
-pattern with what the prover knows of those, as `machine.rs` defines it.
+name, set of voters, log and index by a placeholder. A *pattern* is the number of a shape. A *datum*
+is a pattern with what the prover knows of those, as `machine.rs` defines it.
 """
 
 from __future__ import annotations
@@ -190,6 +190,8 @@ class _Freezer:
 
     def _of_log(self, thing: Any) -> Shape:
         kind = type(thing)
+        if kind is Index and thing._is_value:
+            return ("any value",)
         if kind is Index and thing._handle is None:
             return "any number", thing._is_natural
 
@@ -288,6 +290,8 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
             reports = Reports._empty(family, given.entries)
             reports._register = next(given.registers)
             return reports
+        case ("any value",):
+            return Index._any_value()
         case "any number", is_natural:
             return Index._unknown(is_natural)
         case ("empty log",):
@@ -332,12 +336,16 @@ def _text(shape: Shape, ballots: list[str], names: Iterator[bool], logs: Iterato
             return "{...}"
         case "reports", _:
             return "{...: ...}"
+        case ("any value",):
+            return "<a value>"
         case "any number", is_natural:
             return "<a count>" if is_natural else "<a number>"
         case ("empty log",):
             return "Log()"
         case "handle", stand_in:
-            return {Index: "{}", Slice: "Entries({})", Chain: "Log({})"}[stand_in].format(next(logs))
+            return {Index: "{}", Slice: "Entries({})", Chain: "Log({})"}[stand_in].format(
+                next(logs)
+            )
         case ("table",):
             return "Indices(...)"
 

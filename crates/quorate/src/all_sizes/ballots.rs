@@ -378,7 +378,7 @@ fn covers_termination(experiment: &Experiment) -> bool {
         && reach::covers_liveness(experiment)
 }
 
-fn has_log(experiment: &Experiment) -> bool {
+pub(crate) fn has_log(experiment: &Experiment) -> bool {
     experiment.descriptor.problem == <ReplicatedLog>::NAME
 }
 

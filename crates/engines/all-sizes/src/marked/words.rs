@@ -194,8 +194,9 @@ impl<'a> Writer<'a> {
                 keep its log on disk, delete nothing while it leads, and step down in a later term"
                 .into(),
             Alarm::AppliesWithoutQuorum => "a process may apply an entry that no quorum is known \
-                to have; a leader must get its commit index from reached_by of a q.Indices, \
-                and a follower from the leader"
+                to have; a leader must get its commit index from reached_by of a q.Indices \
+                and test that log.term_at(index) is its term, and a follower must take the min of \
+                the leader's and of entries.last_index"
                 .into(),
             Alarm::CommitsEarlierTerm => "a leader may commit an entry of an earlier term by \
                 counting its copies; test that log.term_at(index) is the current term"

@@ -7,7 +7,7 @@ use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
 
 use super::{Asker, OneSize, Smallest};
-use crate::all_sizes::ballots::{have_all_inputs, visit_unproved};
+use crate::all_sizes::ballots::{has_log, have_all_inputs, visit_unproved};
 use crate::engine::TERMINATION;
 use crate::error::Result;
 use crate::evidence::Evidence;
@@ -26,6 +26,9 @@ const CHECKS_MAX: usize = 2;
 /// The random runs for a larger group, and the time that it gets after them if there is no budget.
 const LARGE_RUNS: u64 = 2_000;
 const LARGE_TIME: Duration = Duration::from_secs(10);
+
+/// The time for one or two processes with logs, if there is no budget.
+const SMALL_LOG_TIME: Duration = Duration::from_secs(1);
 
 /// The time for the search of a long duel if there is no budget. For Paxos it needs a few seconds.
 const DUEL_TIME: Duration = Duration::from_secs(60);
@@ -70,6 +73,9 @@ fn check_group(asker: &mut Asker<'_>, group: Group, names: &[String]) -> Result<
     let names = names.iter().filter(|name| !is_no_panic(name)).cloned().collect();
     let mut question = asker.question_about(group, names);
 
+    if has_log(asker.asked) {
+        return search_log(asker, group, question);
+    }
     if group.n <= SMALL_N_MAX {
         let found = asker.ask(question.clone().rounds(Max::Any))?;
         if found.is_proved || !found.violations.is_empty() {
@@ -95,6 +101,16 @@ fn check_group(asker: &mut Asker<'_>, group: Group, names: &[String]) -> Result<
 
     question.budget.budget.get_or_insert(asker.asked.resources.elapsed() + LARGE_TIME);
     question.search.guided = Some(100);
+    asker.ask(question)
+}
+
+/// Searches a group whose processes have logs. No search of those ends, because a leader may append
+/// in each term. Most bugs need a leader to have two commands.
+fn search_log(asker: &mut Asker<'_>, group: Group, mut question: Question) -> Result<OneSize> {
+    let time = if group.n > 2 { LARGE_TIME } else { SMALL_LOG_TIME };
+    question.budget.budget.get_or_insert(asker.asked.resources.elapsed() + time);
+    question.search.guided = Some(100);
+    question.subject.set.entry("each".into()).or_insert_with(|| "2".into());
     asker.ask(question)
 }
 

@@ -68,16 +68,16 @@ impl Marks {
 
 /// The relations between classes. The longer chain comes first in each.
 #[derive(Default)]
-pub(super) struct Relations {
+pub(in crate::marked) struct Relations {
     /// A chain, an index, and its entries up to that index.
-    pub(super) prefixes: BTreeSet<(Chain, Length, Chain)>,
+    pub(in crate::marked) prefixes: BTreeSet<(Chain, Length, Chain)>,
     /// A chain, and the same without its last entry.
-    pub(super) appends: BTreeSet<(Chain, Chain)>,
+    pub(in crate::marked) appends: BTreeSet<(Chain, Chain)>,
     /// Two chains, and whether the second is a prefix of the first.
-    pub(super) pairs: BTreeSet<(Chain, Chain, bool)>,
+    pub(in crate::marked) pairs: BTreeSet<(Chain, Chain, bool)>,
 }
 
-pub(super) static RELATIONS: LazyLock<Relations> = LazyLock::new(|| {
+pub(in crate::marked) static RELATIONS: LazyLock<Relations> = LazyLock::new(|| {
     let mut relations = Relations::default();
     for length in 1..LENGTH_MAX - 1 {
         for k in 1..=length {

@@ -25,6 +25,8 @@ use quorate_threshold::ThresholdFact;
 use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::voting::machine::{Claim, Machine};
 
+#[cfg(test)]
+pub(super) use self::chains::RELATIONS;
 use super::certificate::{
     AGREEMENT, Certificate, LOG_AGREEMENT, NO_FAILURE, ONE_VALUE_CHOSEN, TERMINATION, VALIDITY,
 };
