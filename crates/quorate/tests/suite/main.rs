@@ -5,6 +5,7 @@ mod adapter_liveness;
 mod all_sizes;
 mod all_sizes_beside_search;
 mod all_sizes_with_ballots;
+mod all_sizes_with_logs;
 mod ballots;
 mod ballots_are_opaque;
 mod ballots_as_written;
