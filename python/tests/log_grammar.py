@@ -23,6 +23,13 @@ def lines(depth, *statements):
     return f"\n{'    ' * depth}".join(statements)
 
 
+CATCHES_UP = lines(
+    2,
+    "if self.commit_index > self.applied:",
+    "    self.apply(self.log[self.applied : self.commit_index])",
+    "    self.applied = self.commit_index",
+)
+
 RIGHT = {
     "flexible quorums": (
         (ELECTS, "len(self.votes) >= self.n - self.f"),
@@ -34,6 +41,34 @@ RIGHT = {
     ),
     "the whole log is sent": ((SENDS, "self.log[:]"),),
     "the entry before is sent again": ((SENDS, "self.log[self.next_index[peer] - 1 :]"),),
+    "a timer applies what is committed": (
+        ("self.commit_index = 0", "self.commit_index = self.applied = 0"),
+        (f"            {APPLIES}\n", ""),
+        (
+            "    def on_timer(self, name):\n",
+            f"    def on_timer(self, name):\n        {CATCHES_UP}\n",
+        ),
+    ),
+    "each message applies what is committed": (
+        ("self.commit_index = 0", "self.commit_index = self.applied = 0"),
+        (f"            {APPLIES}\n", ""),
+        ("\n    def on_append(", f"        {CATCHES_UP}\n\n    def on_append("),
+    ),
+    "the index of a quorum is cut to the log": (
+        (f"self.match_index.{COUNTS}", f"min(self.match_index.{COUNTS}, len(self.log))"),
+    ),
+    "a leader hears its own batches": (
+        (
+            f"for peer in self.others:\n            self.send(peer, Append(self.term, {SENDS},",
+            "start = self.next_index[self.me]\n"
+            "        self.broadcast(Append(self.term, self.log[start : start + 2],",
+        ),
+        (
+            "self.become_follower()\n                self.on_append",
+            "if sender != self.me:\n                    self.become_follower()\n"
+            "                self.on_append",
+        ),
+    ),
     "no no-op": ((NO_OP, ""),),
     "the logs are compared in two steps": (
         (

@@ -127,6 +127,27 @@ REFUSED = {
     "an index meets n": ((COMPARES, "last[1] > self.n"), "mixes an index"),
     "a single slot": ((APPLIES, "self.apply(index, None)"), "applies a single slot"),
     "a counter falls": (("self.requests += 1", "self.requests += -1"), "has a command that"),
+    "a counter doubles in a table": (
+        ("(self.me, self.requests, value)", "(self.me, self.next_index[self.me], value)"),
+        "has a command that",
+    ),
+    "a counter grows in large steps": (
+        ("self.requests += 1", "self.requests += 1000"),
+        "has a command that",
+    ),
+    "one entry after another": (
+        (FOLLOWS, lines(2, "while commit_index > 0:", "    commit_index -= 1")),
+        "may loop over the indices",
+    ),
+    "a test for a dataclass": (
+        (FOLLOWS, lines(2, "import dataclasses", "assert dataclasses.is_dataclass(entries)")),
+        "inspects data with is_dataclass",
+    ),
+    "a test for a member": ((FOLLOWS, "hasattr(entries, '__reversed__')"), "inspects"),
+    "another problem": (
+        ('"replicated-log", ["log-agreement"]', '"consensus", ["agreement"]'),
+        "only with problem",
+    ),
     "a command is a word": ((NO_OP, NO_OP.replace("None", "'nothing'")), "has a command that"),
     "a term is a number": ((NO_OP, NO_OP.replace("self.term", "1")), "no q.Ballot"),
     "a quorum is a fraction": ((COUNTS, "reached_by(self.n / 2)"), "no formula in n and f"),

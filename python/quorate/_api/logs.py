@@ -36,7 +36,9 @@ def _new(cls: type, *arguments: Any) -> Any:
 
 
 def _refuse_subclass(cls: type) -> NoReturn:
-    raise TypeError(f"q.{cls.__bases__[0].__name__} has no subclasses: keep one in an attribute instead")
+    raise TypeError(
+        f"q.{cls.__bases__[0].__name__} has no subclasses: keep one in an attribute instead"
+    )
 
 
 def whole_number(number: Any, what: str) -> int:
@@ -155,6 +157,9 @@ class Log:
 
     def __iter__(self) -> Iterator[Entry]:
         return iter(self._entries)
+
+    def __repr__(self) -> str:
+        return f"Log({', '.join(map(repr, self._entries))})"
 
     def __contains__(self, command: object) -> bool:
         return any(command == stored for _, stored in self._entries)

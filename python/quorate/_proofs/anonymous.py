@@ -22,7 +22,7 @@ from quorate._api.values import Value
 from quorate._design.design import Design
 from quorate._proofs import maxima
 from quorate._proofs.claims import Agreement, claims_of
-from quorate._proofs.indices import Index, as_index
+from quorate._proofs.indices import Index, Sort, as_index, is_counted
 from quorate._proofs.logs import Chain, Slice, Table
 from quorate._proofs.patterns import UNSET, Datum, Envelope, Patterns, Seen, ballot_of
 from quorate._proofs.stand_ins import (
@@ -40,8 +40,8 @@ from quorate._proofs.syntax import (
     check_loop,
     counters,
     dicts_by_sender,
-    ends_of_slices,
     holders_of_literal,
+    slices,
 )
 from quorate._proofs.voters import Reports, Voters, number_of
 from quorate._source.places import Place, caller
@@ -67,7 +67,8 @@ class Program:
         self.dicts_by_sender = dicts_by_sender(design.inspection.functions)
         self.has_log = design.problem.name == "replicated-log"
         self.counters = counters(design.inspection.functions) if self.has_log else set()
-        self.indices = ends_of_slices(design.inspection.functions) if self.has_log else set()
+        self.slices = slices(design.inspection.functions) if self.has_log else []
+        self.indices = {end for span in self.slices for end in (span.start, span.stop)}
         self.patterns = Patterns()
         self.unset = self.patterns.datum(UNSET, "nothing")
 
@@ -104,7 +105,7 @@ class Program:
     def widened(self, name: str, content: object) -> object:
         """Returns any number in the place of a counter, which would have ever new values."""
         if name in self.counters and type(content) is int:
-            return Index._unknown(0 <= content < 2**16)
+            return Index._unknown(Sort.COUNT if 0 <= content < 2**16 else Sort.INTEGER)
         return content
 
     def declare(self, name: str, kind: str, first: object = UNSET) -> int:
@@ -132,9 +133,8 @@ class Step:
 
     def __init__(self, program: Program, answers: list[Any], is_boot: bool) -> None:
         self.program = program
-        self.dialogue = Dialogue(answers)
+        self.dialogue = Dialogue(answers, program.has_log)
         self.dialogue.may_hash = self._may_hash
-        self.dialogue.forgets_sizes = program.has_log
         self.is_boot = is_boot
         #: The index of the role, and the object on which the handler runs.
         self.role = 0
@@ -156,7 +156,7 @@ class Step:
         self.writes: dict[int, Datum] = {}
         self.sends: list[tuple[str, Datum]] = []
         self.decisions: list[int] = []
-        self.applied: list[int] = []
+        self.commits: list[dict[str, Any]] = []
         #: The audience of the loop over processes that is running.
         self.audience_of_each: str | None = None
         #: The name and the line of the first exception that a stand-in may have caused.
@@ -278,6 +278,22 @@ class Step:
             self.dialogue.refuse("outputs something that is no proposed value; output that alone")
         self.decisions.append(int(value))
 
+    def commit(self, entries: Slice) -> None:
+        """Records that a slice is taken for committed."""
+        self.commits.append({"chain": entries._chain, "is_decisive": entries._is_counted})
+
+    def _commit_stored_indices(self) -> None:
+        """Commits up to a commit index that was counted, since a later step may apply the entries.
+
+        A further commit is only more to prove.
+        """
+        for log, _, stop in self.program.slices:
+            index = self.attributes.get(stop or "")
+            is_new = type(index) is Index and is_counted(index._handle)
+            if is_new and log in self.program.attributes[self.role]:
+                if type(self.read(log)) is Chain:
+                    self.commit(self.read(log)[:index])
+
     def post(self, audience: str, role: int, message: object) -> None:
         """Sends a message to those of an audience that have a role."""
         if self.program.role_variable is not None:
@@ -357,6 +373,7 @@ class Step:
         if self._loose_literals:
             self.dialogue.refuse("a handler has a process within a key; use the process alone")
 
+        self._commit_stored_indices()
         writes = list(self.writes.items())
         seen = dict(self.program.shared)
         for name, content in self.attributes.items():
@@ -382,7 +399,7 @@ class Step:
             "sends": self.sends,
             "decisions": self.decisions,
             "votes": [],
-            "applied": self.applied,
+            "commits": self.commits,
         }
 
 
@@ -522,7 +539,7 @@ class _Anonymous(Protocol):
                 "applies a single slot; apply a slice of a q.Log, as in "
                 "self.apply(self.log[self.commit_index : index])"
             )
-        step.applied.append(slot._chain)
+        step.commit(slot)
 
 
 def lazy_subclass(cls: type, names: Iterable[str]) -> type:

@@ -6,14 +6,23 @@ rule out. Of the result of arithmetic nothing is known, and so that may be any n
 
 from __future__ import annotations
 
+import enum
 import numbers
 from typing import Any, NoReturn
 
 from quorate._api.values import Value
 from quorate._proofs.stand_ins import dialogue
 
-#: The largest constant that can be added in every step of a run, without leaving 32 bits.
-_INCREMENT_MAX = 1000
+
+class Sort(enum.Enum):
+    """What is known of an `Index`. Each has its text in a certificate."""
+
+    INTEGER = "<a number>"
+    NATURAL = "<an index>"
+    #: It began small and has grown by ones, so no run is long enough for it to leave 32 bits.
+    COUNT = "<a count>"
+    #: It is the `Value` of an input. A log is proved for all values at once.
+    VALUE = "<a value>"
 
 
 def ask(question: str, *operands: Any) -> Any:
@@ -41,16 +50,13 @@ def _refuse(*_: object) -> NoReturn:
 class Index:
     """An `int` that is an index of a log, a counter, or the value of a command."""
 
-    __slots__ = ("_half_of", "_handle", "_is_natural", "_is_value", "_question")
+    __slots__ = ("_half_of", "_handle", "_question", "_sort")
 
-    #: The prover's number for it, once that is needed.
+    _sort: Sort
+    #: The prover's number for it, once that is needed. One that may be negative never keeps it.
     _handle: int | None
     #: What gets that number.
     _question: tuple[Any, ...]
-    #: Whether it is known not to be negative. Only then can it have a handle.
-    _is_natural: bool
-    #: Whether it is the `Value` of an input. A log is proved for all values at once.
-    _is_value: bool
     #: For the `prev_index` and the `len` of some entries: which of the two it is, and their owner.
     _half_of: tuple[str, Any] | None
 
@@ -58,17 +64,13 @@ class Index:
         _refuse()
 
     @classmethod
-    def _unknown(cls, is_natural: bool = True, question: tuple[Any, ...] = ("AnyIndex",)) -> Index:
+    def _unknown(
+        cls, sort: Sort = Sort.NATURAL, question: tuple[Any, ...] = ("AnyIndex",)
+    ) -> Index:
         index = object.__new__(cls)
-        index._handle, index._question = None, question
-        index._is_natural, index._half_of, index._is_value = is_natural, None, False
+        index._sort, index._question = sort, question
+        index._handle = index._half_of = None
         return index
-
-    @classmethod
-    def _any_value(cls) -> Index:
-        value = cls._unknown()
-        value._is_value = True
-        return value
 
     @classmethod
     def _of(cls, handle: int) -> Index:
@@ -78,7 +80,7 @@ class Index:
 
     @property  # type: ignore[misc]
     def __class__(self) -> type:
-        return Value if self._is_value else int
+        return Value if self._sort is Sort.VALUE else int
 
     def _as_end(self) -> int:
         """Returns its handle. A negative index counts from the end of a log, so it may be any."""
@@ -88,14 +90,14 @@ class Index:
         # In a loop over processes it may be another index in each round.
         dialogue().check_outside_loop()
         handle: int = ask(*self._question)
-        if self._is_natural:
+        if self._sort is not Sort.INTEGER:
             self._handle = handle
         return handle
 
     def _is_below(self, other: Index) -> bool:
         if self is other:
             return False
-        if not (self._is_natural and other._is_natural):
+        if Sort.INTEGER in (self._sort, other._sort):
             return dialogue().choose(2) == 1
         low, high = self._as_end(), other._as_end()
         return low != high and bool(fact("IsBelow", low, high))
@@ -128,7 +130,10 @@ class Index:
     def __add__(self, other: object) -> Any:
         if type(other) in (int, bool, Value):
             assert isinstance(other, int)
-            return Index._unknown(self._is_natural and 0 <= other <= _INCREMENT_MAX)
+            if other < 0 or self._sort is Sort.INTEGER:
+                return Index._unknown(Sort.INTEGER)
+            is_count = self._sort is Sort.COUNT and other <= 1
+            return Index._unknown(Sort.COUNT if is_count else Sort.NATURAL)
 
         index = _operand(other)
         if index is None:
@@ -136,10 +141,10 @@ class Index:
         match self._half_of, index._half_of:
             case (half, entries), (other_half, same) if half != other_half and entries is same:
                 return entries.last_index
-        return Index._unknown(is_natural=False)
+        return Index._unknown(Sort.INTEGER)
 
     def __sub__(self, other: object) -> Any:
-        return NotImplemented if _operand(other) is None else Index._unknown(is_natural=False)
+        return NotImplemented if _operand(other) is None else Index._unknown(Sort.INTEGER)
 
     __radd__, __rsub__ = __add__, __sub__
 
@@ -164,11 +169,26 @@ def _operand(thing: Any) -> Index | None:
     if type(thing) in (int, bool, Value):
         if thing == 0:
             return Index._of(fact("Length", fact("Empty")))
-        return Index._unknown(thing > 0)
+        return Index._unknown(Sort.NATURAL if thing > 0 else Sort.INTEGER)
 
     if isinstance(thing, numbers.Number):
         dialogue().refuse("mixes an index with a name, a size or a fraction; use whole numbers")
     return None
+
+
+def is_counted(index: int | None) -> bool:
+    """Returns true if a handle is known to be at most an index that `reached_by` has returned."""
+    facts, reached = dialogue().facts, dialogue().reached
+    if index in reached:
+        return True
+
+    # Any other lower index, such as an earlier commit index, may be that of an earlier term.
+    is_length = any(key[0] == "Length" and answer == index for key, answer in facts.items())
+    return is_length and any(
+        facts.get(("IsBelow", index, bound)) is True
+        or facts.get(("IsBelow", bound, index)) is False
+        for bound in reached
+    )
 
 
 def as_index(thing: object) -> Index:

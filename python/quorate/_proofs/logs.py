@@ -12,8 +12,10 @@ from typing import Any, NoReturn
 from quorate._api.ballots import Ballot, ballot_with_key
 from quorate._api.logs import Entries, Indices, Log, ends_of, start_of_deletion
 from quorate._api.values import Value
-from quorate._proofs.indices import Index, as_index, ask, fact
+from quorate._proofs.indices import Index, Sort, as_index, ask, fact, is_counted
 from quorate._proofs.stand_ins import EACH, PARTIES, Number, dialogue, is_short
+
+NEEDS_LOG_PROBLEM = 'this proof takes only with problem = "replicated-log"'
 
 
 def _last_term(chain: int) -> Ballot:
@@ -27,14 +29,15 @@ def _check_command(command: Any) -> None:
         return
 
     kind: Any = type(command)
-    is_tuple = isinstance(command, tuple) and kind.__iter__ is tuple.__iter__
-    if is_tuple and kind.__eq__ is tuple.__eq__ and tuple.__len__(command) == 3:
+    is_tuple = isinstance(command, tuple) and not hasattr(command, "__dict__")
+    is_plain = is_tuple and kind.__iter__ is tuple.__iter__ and kind.__eq__ is tuple.__eq__
+    if is_plain and tuple.__len__(command) == 3:
         client, number, value = command
         is_client = type(client) is Number and client._term_of_name() not in (None, EACH)
         is_count = type(number) is int and 0 <= number < 2**32
-        is_counter = type(number) is Index and number._is_natural
+        is_counter = type(number) is Index and number._sort is Sort.COUNT
         is_value = type(value) in (Value, int) and 0 <= value < 65535
-        is_input = type(value) is Index and value._is_value
+        is_input = type(value) is Index and value._sort is Sort.VALUE
         if is_client and (is_count or is_counter) and (is_value or is_input):
             return
     dialogue().refuse(
@@ -68,13 +71,15 @@ class _Opaque:
 class Slice(_Opaque):
     """Stands in for `Entries`. It is known only by the chain that ends with its last entry."""
 
-    __slots__ = ("_chain",)
+    __slots__ = ("_chain", "_is_counted")
     _chain: int
+    #: Whether it ends at an index that this step has got from `reached_by`.
+    _is_counted: bool
 
     @classmethod
-    def _of(cls, chain: int) -> Slice:
+    def _of(cls, chain: int, is_counted: bool = False) -> Slice:
         entries = object.__new__(cls)
-        entries._chain = chain
+        entries._chain, entries._is_counted = chain, is_counted
         return entries
 
     @property  # type: ignore[misc]
@@ -96,7 +101,10 @@ class Slice(_Opaque):
 
     @property
     def last_index(self) -> Index:
-        return Index._of(fact("Length", self._chain))
+        length = fact("Length", self._chain)
+        if self._is_counted:
+            dialogue().reached.add(length)
+        return Index._of(length)
 
     def __bool__(self) -> bool:
         return dialogue().choose(2) == 1
@@ -136,7 +144,7 @@ class Chain(_Opaque):
 
     def term_at(self, index: object) -> Ballot | None:
         end = as_index(index)
-        if end > self._length() or (not end._is_natural and end < 0):
+        if end > self._length() or (end._sort is Sort.INTEGER and end < 0):
             return None
         return _last_term(self._up_to(end))
 
@@ -174,7 +182,12 @@ class Chain(_Opaque):
         start, stop = ends_of(span)
         if start is not None:
             as_index(start)
-        return Slice._of(self._whole() if stop is None else self._up_to(stop))
+        if stop is None:
+            whole = self._whole()
+            return Slice._of(whole, is_counted(dialogue().facts.get(("Length", whole))))
+
+        end = as_index(stop)
+        return Slice._of(self._up_to(end), is_counted(end._handle))
 
     def __delitem__(self, span: object) -> None:
         dialogue().check_outside_loop()
@@ -223,7 +236,10 @@ class Table(_Opaque):
             dialogue().refuse("gives reached_by no formula in n and f, such as self.n // 2 + 1")
         if not is_short(threshold._text()):
             dialogue().refuse("has a threshold that is no short formula in small whole numbers")
-        return Index._of(dialogue().ask({"Replicated": [self._register, threshold._text()]}))
+
+        index = dialogue().ask({"Replicated": [self._register, threshold._text()]})
+        dialogue().reached.add(index)
+        return Index._of(index)
 
     def __bool__(self) -> bool:
         return True

@@ -24,11 +24,11 @@ from quorate._design.design import Design
 from quorate._errors import Cancelled, ProtocolError
 from quorate._proofs.anonymous import Program, Step, lazy_subclass
 from quorate._proofs.claims import OneLeader, claims_of
-from quorate._proofs.indices import Index
-from quorate._proofs.logs import Chain, Table
+from quorate._proofs.indices import Index, Sort
+from quorate._proofs.logs import NEEDS_LOG_PROBLEM, Chain, Table
 from quorate._proofs.patterns import UNSET, Envelope
 from quorate._proofs.stand_ins import ME, SENDER, Dialogue, Interrupted, Name, Number, dialogue
-from quorate._proofs.syntax import line_of_identity_test
+from quorate._proofs.syntax import line_of_identity_test, structural_test
 from quorate._proofs.voters import Voters, length, number_of
 from quorate._source.bytecode import instructions
 from quorate._source.places import shown
@@ -38,8 +38,6 @@ _CATCHING = ("PUSH_EXC_INFO", "SETUP_FINALLY", "SETUP_WITH")
 
 #: The methods that `lazy_subclass` replaces, so that those of the user would never run.
 _ATTRIBUTE_HOOKS = ("__getattribute__", "__setattr__", "__delattr__")
-
-_LOG_WITHOUT_PROBLEM = 'a class with a q.Log or a q.Indices needs problem = "replicated-log"'
 
 
 def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | str:
@@ -51,11 +49,7 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
     if not design.variables or design.inspection.needs_exact_types:
         return "it inspects itself or its data, as with type(x); use plain attributes"
 
-    first_values = [first for role in design.all_roles for first in role.first_values.values()]
-    has_durable_log = any(type(first) is Log for first in first_values)
-    if design.problem.name != "replicated-log" and has_durable_log:
-        return _LOG_WITHOUT_PROBLEM
-    if design.problem.name == "replicated-log" and not has_durable_log and not _makes_log(design):
+    if design.problem.name == "replicated-log" and not _may_have_log(design):
         return "it has no q.Log; keep the entries in one, as in log = q.durable(q.Log())"
 
     for cls in design.classes:
@@ -75,6 +69,8 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
         line = line_of_identity_test(function.__code__, function.__globals__)
         if line:
             return f"line {line} compares two objects by their identity; write =="
+        if test := structural_test(function.__code__, function.__globals__):
+            return f"{function.__name__} inspects data with {test}; test for a class of your own"
 
     try:
         return Machine(design, values, settings)
@@ -82,12 +78,15 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
         return str((dialogue().interruption or {})["Refuses"])
 
 
-def _makes_log(design: Design) -> bool:
-    return any("Log" in function.__code__.co_names for function in design.inspection.functions)
+def _may_have_log(design: Design) -> bool:
+    first_values = [first for role in design.all_roles for first in role.first_values.values()]
+    return any(type(first) is Log for first in first_values) or any(
+        "Log" in function.__code__.co_names for function in design.inspection.functions
+    )
 
 
 def _refuse_log(*_: object) -> NoReturn:
-    dialogue().refuse(f"has no replicated log, but {_LOG_WITHOUT_PROBLEM}")
+    dialogue().refuse(f"makes a q.Log or a q.Indices, which {NEEDS_LOG_PROBLEM}")
 
 
 def own_requirements(design: Design) -> str:
@@ -101,7 +100,7 @@ class Machine:
 
     def __init__(self, design: Design, values: int, settings: dict[str, Any]) -> None:
         # Freezing may refuse a first value, for which it needs a dialogue.
-        Dialogue([])
+        Dialogue([], design.problem.name == "replicated-log")
         self._design = design
         self.program = Program(design, values, settings)
         self._classes = [
@@ -236,7 +235,7 @@ class Machine:
 
     def _any_value(self, step: Step) -> object:
         if self.has_log:
-            return Index._any_value()
+            return Index._unknown(Sort.VALUE)
         return Value(step.dialogue.choose(self.program.values))
 
     def _leads(self, step: Step, process: object, writes: list[Any]) -> list[tuple[int, int]]:

@@ -19,8 +19,8 @@ from quorate._api.ballots import HIDDEN, Ballot, ballot_with_key
 from quorate._api.logs import Indices, Log
 from quorate._api.values import Process, Value
 from quorate._freezing.objects import has_equality, slots_of
-from quorate._proofs.indices import Index
-from quorate._proofs.logs import Chain, Slice, Table
+from quorate._proofs.indices import Index, Sort
+from quorate._proofs.logs import NEEDS_LOG_PROBLEM, Chain, Slice, Table
 from quorate._proofs.stand_ins import COUNT, EACH, ME, Name, Number, dialogue
 from quorate._proofs.voters import Entries, Reports, SetsByBallot, Voters, ballot_in, number_of
 from quorate._source.places import Place, is_library
@@ -171,7 +171,7 @@ class _Freezer:
             return ("empty set",)
 
         if members._register is None:
-            if self._seen is None or not dialogue().forgets_sizes:
+            if self._seen is None or not dialogue().has_log:
                 return ("empty set",)
             members._register = dialogue().ask("NewVoters")
         if self._seen is None:
@@ -190,10 +190,10 @@ class _Freezer:
 
     def _of_log(self, thing: Any) -> Shape:
         kind = type(thing)
-        if kind is Index and thing._is_value:
-            return ("any value",)
-        if kind is Index and thing._handle is None:
-            return "any number", thing._is_natural
+        if not dialogue().has_log:
+            self._refuse(f"a q.Log in {{}}, which {NEEDS_LOG_PROBLEM}")
+        if kind is Index and (thing._handle is None or thing._sort is not Sort.NATURAL):
+            return "any number", thing._sort
 
         if kind in (Chain, Log):
             self._note_mutable(thing)
@@ -290,10 +290,8 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
             reports = Reports._empty(family, given.entries)
             reports._register = next(given.registers)
             return reports
-        case ("any value",):
-            return Index._any_value()
-        case "any number", is_natural:
-            return Index._unknown(is_natural)
+        case "any number", sort:
+            return Index._unknown(sort)
         case ("empty log",):
             return Chain._of(None)
         case "handle", stand_in:
@@ -336,10 +334,8 @@ def _text(shape: Shape, ballots: list[str], names: Iterator[bool], logs: Iterato
             return "{...}"
         case "reports", _:
             return "{...: ...}"
-        case ("any value",):
-            return "<a value>"
-        case "any number", is_natural:
-            return "<a count>" if is_natural else "<a number>"
+        case "any number", sort:
+            return str(sort.value)
         case ("empty log",):
             return "Log()"
         case "handle", stand_in:

@@ -40,6 +40,9 @@ _NUMERATOR_MAX = 2**50
 #: The largest product of the factors and divisors in a threshold: `NUMBER_MAX` of `formula.rs`.
 _SCALE_MAX = 100_000
 
+#: The most questions of a step with a log. It is below the prover's limit, which names no line.
+_LOG_QUESTIONS_MAX = 80
+
 USE_A_SET = (
     "count the senders with self.voters = set(), self.voters.add(sender) and len(self.voters), or "
     "in a dict that is an attribute itself, with self.reports[sender] = vote and len(self.reports)"
@@ -69,8 +72,9 @@ class Name(NamedTuple):
 class Dialogue:
     """The prover's answers for one step, and the first reason why the step cannot be completed."""
 
-    def __init__(self, answers: list[Any]) -> None:
+    def __init__(self, answers: list[Any], has_log: bool = False) -> None:
         self._answers = iter(answers)
+        self._is_endless = has_log and len(answers) >= _LOG_QUESTIONS_MAX
         #: The reply to the prover, if the step has been interrupted.
         self.interruption: dict[str, Any] | None = None
         #: Whether a loop over processes is running, whose body stands for any number of rounds.
@@ -79,10 +83,13 @@ class Dialogue:
         self.names = {ME: Name(0), SENDER: Name(0), EACH: Name(0)}
         #: Returns true if a frame may hash a name, because it makes a set or a dict of voters.
         self.may_hash: Callable[[types.FrameType], bool] = lambda _: False
-        #: Whether a set of voters with a register may be empty, which halves the states.
-        self.forgets_sizes = False
+        #: Whether the problem is a log. A set of voters with a register may then be empty, which
+        #: halves the states.
+        self.has_log = has_log
         #: The answers about logs so far, by their questions.
         self.facts: dict[tuple[Any, ...], Any] = {}
+        #: The handles of the indices that are at most a result of `reached_by`.
+        self.reached: set[int] = set()
         _thread.dialogue = self
 
     def new_name(self, name: Name) -> Number:
@@ -115,6 +122,10 @@ class Dialogue:
     def ask(self, question: object) -> Any:
         """Returns the content of the next answer, or ends the step with this question."""
         answer = next(self._answers, None)
+        if answer is None and self._is_endless:
+            self.refuse(
+                "may loop over the indices of a log; apply a whole slice, and use reached_by"
+            )
         if answer is None:
             self._interrupt({"Asks": question})
         return None if answer == "Done" else next(iter(answer.values()))

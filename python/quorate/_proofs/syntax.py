@@ -10,7 +10,7 @@ import enum
 import operator
 import types
 from collections.abc import Iterable, Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from quorate._api.roles import HANDLERS
 from quorate._proofs.stand_ins import dialogue
@@ -24,6 +24,9 @@ _PLAIN_NODES = (
     *(ast.Name, ast.Constant, ast.Attribute, ast.Load, ast.keyword),
     *(ast.Tuple, ast.List, ast.Dict, ast.Slice, ast.Add, ast.Sub),
 )
+
+#: The function and the abstract classes that look at the members of a type.
+_STRUCTURAL = "is_dataclass Collection Container Hashable Iterable Reversible Sized".split()
 
 
 def line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int | None:
@@ -60,6 +63,21 @@ def line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int |
     return None
 
 
+def structural_test(code: types.CodeType, module: dict[str, Any]) -> str | None:
+    """Returns a name by which code may ask which members an object has. Stand-ins have others."""
+    for name in code.co_names:
+        meant = getattr(module.get(name), "__name__", None) if name in module else name
+        if isinstance(meant, str) and (meant in _STRUCTURAL or meant.startswith("Supports")):
+            return meant
+
+    for constant in code.co_consts:
+        if isinstance(constant, types.CodeType) and (inner := structural_test(constant, module)):
+            return inner
+        if isinstance(constant, str) and constant.startswith("__") and "hasattr" in code.co_names:
+            return "hasattr"
+    return None
+
+
 def check_loop(frame: types.FrameType) -> set[str]:
     """Refuses a frame, unless it begins a loop over processes that leaves no trace but messages.
 
@@ -68,7 +86,10 @@ def check_loop(frame: types.FrameType) -> set[str]:
     file = frame.f_code.co_filename
     function, loop = _loop_at(file, frame.f_lineno)
     if not (function and loop and _only_sends(loop, frame.f_globals)):
-        dialogue().refuse("does more with all processes than send; write self.broadcast")
+        dialogue().refuse(
+            "does more with all processes than send; write self.broadcast, or compute the parts "
+            "of the message before the loop"
+        )
 
     # After the loop, its variable tells who came last, and whether there was anybody.
     variable = ast.unparse(loop.target)
@@ -261,14 +282,23 @@ def counters(functions: Iterable[types.FunctionType]) -> set[str]:
     return names
 
 
-def ends_of_slices(functions: Iterable[types.FunctionType]) -> set[str]:
-    """Returns the attributes that seem to be indices of a log. A wrong guess costs the proof."""
-    ends = []
+class Span(NamedTuple):
+    """The attributes in a slice such as `self.log[self.applied : self.commit_index]`."""
+
+    log: str | None
+    start: str | None
+    stop: str | None
+
+
+def slices(functions: Iterable[types.FunctionType]) -> list[Span]:
+    """Returns what seem to be the slices of logs. A wrong guess costs the proof."""
+    spans = []
     for definition in _definitions(functions):
         for node in ast.walk(definition):
-            if isinstance(node, ast.Slice):
-                ends += [node.lower, node.upper]
-    return {end.attr for end in ends if isinstance(end, ast.Attribute)}
+            if isinstance(node, ast.Subscript) and isinstance(node.slice, ast.Slice):
+                parts = node.value, node.slice.lower, node.slice.upper
+                spans.append(Span(*(getattr(part, "attr", None) for part in parts)))
+    return list(dict.fromkeys(spans))
 
 
 def dicts_by_sender(functions: Iterable[types.FunctionType]) -> set[str]:

@@ -128,7 +128,7 @@ class Voters(Counted, metaclass=_SetType):
         dialogue().ask({"Add": [self._register, party]})
 
     def __bool__(self) -> bool:
-        if self._register is not None and dialogue().forgets_sizes:
+        if self._register is not None and dialogue().has_log:
             return dialogue().choose(2) == 1
         return self._register is not None
 

@@ -4,7 +4,7 @@ use quorate_all_sizes::marked::{self, Prover};
 use quorate_all_sizes::{FaultKind, Resilience, Sizes, Theorem};
 use quorate_threshold::Threshold;
 use quorate_threshold::voting::machine::{
-    Answer, Audience, Datum, Effects, Event, Handle, LogQuestion, Machine, Party, Pattern,
+    Answer, Audience, Commit, Datum, Effects, Event, Handle, LogQuestion, Machine, Party, Pattern,
     Question, Reply, Variable, VariableKind,
 };
 
@@ -237,7 +237,7 @@ impl Step<'_> {
         self.send(Audience::Sender, "stored", &[term], &[length]);
         let commit = if self.has("commits all") { length } else { commit };
         let committed = self.handle(LogQuestion::Prefix(entries, commit))?;
-        self.effects.applied.push(committed);
+        self.effects.commits.push(Commit { chain: committed, is_decisive: false });
         Ok(())
     }
 
@@ -252,7 +252,7 @@ impl Step<'_> {
             committed = log;
         }
         if self.last_term(committed)? == term || self.has("commits an earlier term") {
-            self.effects.applied.push(committed);
+            self.effects.commits.push(Commit { chain: committed, is_decisive: true });
             let commit = self.handle(LogQuestion::Length(committed))?;
             self.set(COMMIT, "index", &[], &[commit]);
         }

@@ -56,8 +56,8 @@ pub(super) enum Deeds {
     Leading(u8),
     /// It appends the last entry of L.
     AppendingMarked,
-    /// It applies L in a decisive step.
-    ApplyingMarked,
+    /// It counts the copies of L, and takes it for committed.
+    CommittingMarked,
 }
 
 impl Deeds {
@@ -73,9 +73,7 @@ impl Deeds {
             Self::Vote(value) => rule.votes.contains(&(*value, Ordering::Equal)),
             Self::Leading(leadership) => rule.leads.contains(&(*leadership, Some(Ordering::Equal))),
             Self::AppendingMarked => rule.log_effects.marked_appends.contains(&Chain::MARKED),
-            Self::ApplyingMarked => {
-                rule.log_effects.is_decisive && rule.log_effects.applied.contains(&Chain::MARKED)
-            }
+            Self::CommittingMarked => rule.log_effects.decisive.contains(&Chain::MARKED),
         }
     }
 }

@@ -414,8 +414,13 @@ impl<'a, 'm> Lists<'a, 'm> {
             }
             rule.decisions = effects.decisions.into();
 
-            let applied = effects.applied.iter().map(|handle| execution.chain(*handle));
-            rule.log_effects.applied.extend(applied.filter(|chain| chain.length > Length::Short));
+            for commit in &effects.commits {
+                let chain = execution.chain(commit.chain);
+                if chain.length > Length::Short {
+                    rule.log_effects.committed.push(chain);
+                    rule.log_effects.decisive.extend(commit.is_decisive.then_some(chain));
+                }
+            }
         }
 
         let mut rules = Vec::new();

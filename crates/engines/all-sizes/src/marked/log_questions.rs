@@ -114,7 +114,6 @@ impl Execution {
 
     /// Returns the execution with each index that a quorum may have reached.
     pub(super) fn replicated(mut self, register: u8, threshold: ThresholdId) -> Vec<Self> {
-        self.log_effects.is_decisive = true;
         let mut all = self.with_indices(&[Length::Short, Length::Covering]);
 
         self.counting.push(Counting::Replicated(register, threshold));

@@ -44,27 +44,24 @@ pub(super) fn prove_unique_entries(open: &OpenWorld<'_>) -> Result<Option<Alarm>
     Ok(appends_again.then_some(Alarm::AppendsAgain))
 }
 
-/// Proves that of any two chains that are applied, one is a prefix of the other.
+/// Proves that of any two chains that are committed, one is a prefix of the other.
 pub(super) fn prove_agreement(open: &OpenWorld<'_>) -> Result<Option<Alarm>> {
     let (worlds, rules) = (open.worlds, open.worlds.rules);
-    let decisive = |rule: &Rule, is_meant: fn(&Chain) -> bool| {
-        rule.log_effects.is_decisive && rule.log_effects.applied.iter().any(is_meant)
-    };
-
-    let lack = |rule: &Rule, _| decisive(rule, |_| true);
+    let lack = |rule: &Rule, _| !rule.log_effects.decisive.is_empty();
     let undecided = worlds.of(Runs { drawer: Drawer::Anybody, lack: &lack })?;
-    if undecided.rules(rules).any(|rule| !rule.log_effects.applied.is_empty()) {
+    if undecided.rules(rules).any(|rule| !rule.log_effects.committed.is_empty()) {
         return Ok(Some(Alarm::AppliesWithoutQuorum));
     }
 
-    // Of the chains that reach k and are applied in decisive steps, L has the lowest last term.
-    let lack = |rule: &Rule, _| decisive(rule, |chain| chain.term < Some(Ordering::Equal));
+    // Of the decisive chains that reach k, L has the lowest last term.
+    let is_earlier = |chain: &Chain| chain.term < Some(Ordering::Equal);
+    let lack = |rule: &Rule, _| rule.log_effects.decisive.iter().any(is_earlier);
     let runs = Runs { drawer: Drawer::Anybody, lack: &lack };
-    let duty_of_owner = open.duty(Deeds::ApplyingMarked);
+    let duty_of_owner = open.duty(Deeds::CommittingMarked);
     let election = duty_of_owner.as_ref().and_then(|duty| open.quorum_before(duty));
 
     let mut tests = BTreeMap::<ThresholdId, Vec<Test>>::new();
-    for step in open.doing(&Deeds::ApplyingMarked).filter(|step| step.is_owner) {
+    for step in open.doing(&Deeds::CommittingMarked).filter(|step| step.is_owner) {
         let mut counting = open.rule(step).counting.iter().enumerate();
         let Some((index, &Counting::Replicated(register, threshold))) =
             counting.find(|(_, counting)| matches!(counting, Counting::Replicated(..)))
@@ -83,8 +80,8 @@ pub(super) fn prove_agreement(open: &OpenWorld<'_>) -> Result<Option<Alarm>> {
         let case = Case { quorums, duty_of_owner: duty_of_owner.clone() };
 
         let world = worlds.of_case(runs, &case)?;
-        let mut applied = world.rules(rules).flat_map(|rule| &rule.log_effects.applied);
-        if applied.any(|chain| chain.fork == Some(Length::Short)) {
+        let mut committed = world.rules(rules).flat_map(|rule| &rule.log_effects.committed);
+        if committed.any(|chain| chain.fork == Some(Length::Short)) {
             return Ok(Some(log_alarms::cause(rules, &case, &world)));
         }
     }

@@ -116,10 +116,10 @@ pub(super) enum Counting {
 /// What a step does with logs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct LogEffects {
-    /// Whether it asks which index a quorum has reached.
-    pub(super) is_decisive: bool,
-    /// The chains with at least k entries that it applies.
-    pub(super) applied: Few<Chain>,
+    /// The chains with at least k entries that it takes for committed.
+    pub(super) committed: Few<Chain>,
+    /// Those of them whose copies it has counted.
+    pub(super) decisive: Few<Chain>,
     /// The result of each of its appends.
     pub(super) appended: Few<Chain>,
     /// Those of them that may have the term and the index of the last entry of L.
@@ -216,7 +216,7 @@ impl Rule {
             && self.votes.is_empty()
             && self.leads.is_empty()
             && self.decisions.is_empty()
-            && self.log_effects.applied.is_empty()
+            && self.log_effects.committed.is_empty()
             && self.log_effects.appended.is_empty()
     }
 }

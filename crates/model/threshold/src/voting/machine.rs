@@ -279,8 +279,18 @@ pub struct Effects {
     /// Each term that the process may have come to lead, with the index of its leadership among
     /// the [own requirements](Machine::own_requirements).
     pub leads: Vec<(u64, u8)>,
-    /// The chains of which it applies some entries, each in the slot of its index.
-    pub applied: Vec<Handle>,
+    /// The chains that it takes for committed. Those include each of which it applies some entries.
+    pub commits: Vec<Commit>,
+}
+
+/// A chain that a step takes for committed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Commit {
+    /// Its handle.
+    pub chain: Handle,
+    /// Whether it ends at an index that the step has got from [`Question::Replicated`]. A wrong
+    /// value only costs the proof, but it must not depend on the marks.
+    pub is_decisive: bool,
 }
 
 /// The receivers of a message.

@@ -14,10 +14,9 @@ use crate::marked::log_classes::{Chain, Length, LogClass};
 /// What a step does with logs.
 #[derive(Clone, PartialEq, Eq, Hash, Default)]
 pub(super) struct LogUse {
-    /// Whether it asks which index a quorum has reached.
-    pub(super) counts_copies: bool,
-    /// The chains that it applies, as far as they have k entries.
+    /// The chains that it commits, as far as they have k entries, and the decisive ones of those.
     pub(super) outputs: Few<Chain>,
+    pub(super) decisive: Few<Chain>,
     /// The result of each append that may have the term and the index of the last entry of L.
     pub(super) rivals: Few<Chain>,
 }
@@ -128,7 +127,6 @@ impl Path {
     pub(super) fn copies(&self, set: usize, threshold: usize) -> Vec<Self> {
         let mut paths = self.handed(Length::ALL.map(LogClass::Index));
         for (path, index) in paths.iter_mut().zip(Length::ALL) {
-            path.log_use.counts_copies = true;
             path.uses.extend((index == Length::Full).then_some((set, Use::Copies { threshold })));
         }
         paths

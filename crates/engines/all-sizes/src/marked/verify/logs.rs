@@ -40,21 +40,19 @@ fn check_entries(open: &OpenWorld<'_>) -> Result<(), String> {
 
 /// Checks that no two outputs differ at any index.
 fn check_agreement(open: &OpenWorld<'_>) -> Result<(), String> {
-    fn decisive(step: &Move) -> &[Chain] {
-        if step.log_use.counts_copies { &step.log_use.outputs } else { &[] }
-    }
-
     // Lemma 7.
     let rules = open.rules;
-    let without_decisive = moves(rules, unmarked(false, &|step, _| !decisive(step).is_empty()));
+    let without_decisive =
+        moves(rules, unmarked(false, &|step, _| !step.log_use.decisive.is_empty()));
     if without_decisive.iter().any(|step| !step.log_use.outputs.is_empty()) {
         return Err("entries can be applied without a decisive step".into());
     }
 
-    let is_too_low =
-        |step: &Move, _| decisive(step).iter().any(|chain| chain.term == Some(Ordering::Less));
+    let is_too_low = |step: &Move, _| {
+        step.log_use.decisive.iter().any(|chain| chain.term == Some(Ordering::Less))
+    };
     let assumed = unmarked(false, &is_too_low);
-    let marked_steps = open.doing(|step| decisive(step).contains(&Chain::MARKED));
+    let marked_steps = open.doing(|step| step.log_use.decisive.contains(&Chain::MARKED));
 
     let mut by_threshold = BTreeMap::<usize, Vec<Reaching>>::new();
     for &action in marked_steps.iter().filter(|action| action.is_owner) {

@@ -299,9 +299,11 @@ impl<'r, 'a> Run<'r, 'a> {
         }
         if self.has_effects() {
             step.decisions.extend_from_slice(&effects.decisions);
-            for &handle in &effects.applied {
-                let chain = path.chain(handle)?;
-                step.log_use.outputs.extend((chain.length != Length::Short).then_some(chain));
+            for commit in &effects.commits {
+                let chain =
+                    Some(path.chain(commit.chain)?).filter(|chain| chain.length != Length::Short);
+                step.log_use.outputs.extend(chain);
+                step.log_use.decisive.extend(chain.filter(|_| commit.is_decisive));
             }
             for &(rank, value) in &effects.votes {
                 self.builder.rules.has_vote_without_ballot |= rank == 0;
