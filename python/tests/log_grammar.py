@@ -40,7 +40,11 @@ RIGHT = {
         (CONFIRMS, "Stored(self.term, entries.prev_index + len(entries))"),
     ),
     "the whole log is sent": ((SENDS, "self.log[:]"),),
-    "the entry before is sent again": ((SENDS, "self.log[self.next_index[peer] - 1 :]"),),
+    "nextIndex is that of the next entry": (
+        (SENDS, "self.log[self.next_index[peer] - 1 :]"),
+        ("q.Indices(len(self.log))", "q.Indices(len(self.log) + 1)"),
+        ("self.next_index[sender] = index", "self.next_index[sender] = index + 1"),
+    ),
     "a timer applies what is committed": (
         ("self.commit_index = 0", "self.commit_index = self.applied = 0"),
         (f"            {APPLIES}\n", ""),
@@ -57,16 +61,15 @@ RIGHT = {
     "the index of a quorum is cut to the log": (
         (f"self.match_index.{COUNTS}", f"min(self.match_index.{COUNTS}, len(self.log))"),
     ),
-    "a leader hears its own batches": (
+    "a leader broadcasts batches": (
         (
             f"for peer in self.others:\n            self.send(peer, Append(self.term, {SENDS},",
             "start = self.next_index[self.me]\n"
             "        self.broadcast(Append(self.term, self.log[start : start + 2],",
         ),
         (
-            "self.become_follower()\n                self.on_append",
-            "if sender != self.me:\n                    self.become_follower()\n"
-            "                self.on_append",
+            "commit_index):\n                self.become",
+            'commit_index) if self.role != "leader":\n                self.become',
         ),
     ),
     "no no-op": ((NO_OP, ""),),

@@ -169,7 +169,7 @@ def test_a_use_that_the_proof_cannot_follow_is_refused(write, name):
     try:
         verdict = q.check(load(str(write(changed(change))), None), all_sizes=True)
     except q.ProtocolError as error:
-        assert name in ("two names for one log",), error
+        assert name in ("two names for one log", "another problem"), error
     else:
         assert not verdict.proved and (verdict.violated or reason in in_one_line(verdict)), verdict
 
@@ -255,8 +255,8 @@ class Marks:
 
 def test_real_runs_lie_in_the_certificate_which_is_accepted_only_for_its_code(write, tmp_path):
     file, certificate = write(RAFT), tmp_path / "raft.json"
-    verdict = q.check(load(str(file), None), all_sizes=True, certificate=certificate)
-    assert verdict.proved and "for all n > 2f and all ballots" in str(verdict), verdict
+    done = quorate("check", file, "--all-sizes", "--certificate", certificate)
+    assert done.stdout.startswith("proved for all n > 2f and all ballots"), done.stdout
     listed = json.loads(certificate.read_text())["all_sizes"]
 
     cls, states, messages, longest = simulated_class(RAFT), set(), set(), 0

@@ -191,7 +191,8 @@ impl<'a> Writer<'a> {
                 quorum of votes; let only an elected leader append"
                 .into(),
             Alarm::AppendsAgain => "a leader may append twice at one index in its term; it must \
-                delete nothing from its log while it leads, and lead only once in a term"
+                delete nothing from its log while it leads, ignore the entries that it has \
+                broadcast itself, and lead only once in a term"
                 .into(),
             Alarm::AppliesWithoutQuorum => "a process may apply an entry that no quorum is known \
                 to have; a leader must get its commit index from reached_by of a q.Indices \
