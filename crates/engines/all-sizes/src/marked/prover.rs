@@ -38,8 +38,8 @@ const LOG_SENTENCES: [&str; 3] = [
      applied at k.",
 ];
 
-/// Returns true if the method can prove a requirement with this name, of a replicated log or else of
-/// consensus.
+/// Returns true if the method can prove a requirement with this name, of a replicated log or else
+/// of consensus.
 pub fn is_covered(requirement: &str, has_log: bool) -> bool {
     if has_log {
         return requirement == LOG_AGREEMENT || NO_FAILURE.contains(&requirement);
