@@ -11,16 +11,6 @@ use super::voters::Use;
 use crate::marked::Few;
 use crate::marked::log_classes::{Chain, Length, LogClass};
 
-/// What a step does with logs.
-#[derive(Clone, PartialEq, Eq, Hash, Default)]
-pub(super) struct LogUse {
-    /// The chains that it commits, as far as they have k entries, and the decisive ones of those.
-    pub(super) outputs: Few<Chain>,
-    pub(super) decisive: Few<Chain>,
-    /// The result of each append that may have the term and the index of the last entry of L.
-    pub(super) rivals: Few<Chain>,
-}
-
 impl Path {
     pub(super) fn class_of(&self, handle: Handle) -> Result<LogClass, String> {
         let class = self.handles.get(usize::from(handle));

@@ -7,10 +7,9 @@ use quorate_threshold::voting::machine::{Audience, Pattern, Variable};
 use quorate_threshold::{Threshold, ThresholdFact};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::log_steps::LogUse;
 use super::voters::{Size, VoterLog};
 use crate::marked::Few;
-use crate::marked::log_classes::LogClass;
+use crate::marked::log_classes::{Chain, LogClass};
 
 /// The index of the main part.
 pub(super) const MAIN: usize = 0;
@@ -109,6 +108,16 @@ pub(super) enum Ending {
     CutShort,
     /// The handler fails. Nothing follows the move.
     Failure,
+}
+
+/// What a step does with logs.
+#[derive(Clone, PartialEq, Eq, Hash, Default)]
+pub(super) struct LogUse {
+    /// The chains that it commits, as far as they have k entries, and the decisive ones of those.
+    pub(super) outputs: Few<Chain>,
+    pub(super) decisive: Few<Chain>,
+    /// The result of each append that may have the term and the index of the last entry of L.
+    pub(super) rivals: Few<Chain>,
 }
 
 /// What a step needs and does, whatever the rest of its state is.

@@ -7,8 +7,7 @@ use std::cmp::Ordering;
 
 use quorate_threshold::voting::machine::{Answer, Datum, Event, Party};
 
-use super::log_steps::LogUse;
-use super::rules::Shape;
+use super::rules::{LogUse, Shape};
 use super::voters::{EQUAL, GREATER, LESS, Orders, Size, Use};
 use crate::marked::Few;
 use crate::marked::log_classes::LogClass;
