@@ -188,7 +188,7 @@ NOT_ANONYMOUS = {
         ),
     ),
     "a subscript in a loop may add a key only if there are others": (
-        "does more with all processes than send",
+        "looks into self.phase in a loop over processes",
         then("for p in self.others:", "    self.send(p, self.phase[0])"),
     ),
     "the variable of a loop tells whether there are others": (
@@ -259,7 +259,8 @@ def test_a_state_that_a_search_refuses_is_refused(write, statement, reason):
 def test_no_method_of_protocol_mistakes_the_step_of_the_proof_for_its_own():
     """Both had `effects`, so `Protocol.broadcast` raised an error that a handler could catch."""
     ordinary = Step(types.SimpleNamespace(classes=[], n=0), "start", 0, ())
-    common = set(dir(ordinary)) & set(dir(anonymous.Step(None, [], False)))
+    of_proof = anonymous.Step(types.SimpleNamespace(has_log=False), [], False)
+    common = set(dir(ordinary)) & set(dir(of_proof))
     assert {name for name in common if not name.startswith("__")} == {"read_size"}
 
 

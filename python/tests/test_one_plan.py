@@ -277,9 +277,9 @@ REPORTED = [
     ("own_invariant.py --all-sizes --expect holds", 1, ["^violated: one-value"]),
     ("nothing_durable.py --all-sizes", 0, ["assumes     no process restarts"]),
     ("nack_highest_vote.py --rounds any", 0, ["^proved for all n > 2f and all ballots"]),
-    ("p01_nack.py --all-sizes -q", 20, ["uses a process as a key"]),
-    ("p10_multi.py --all-sizes", 2, ["covers only consensus on one value"]),
-    ("p03_learner_with_invariant.py --all-sizes", 2, ["does not cover roles"]),
+    ("p01_nack.py --all-sizes -q", 0, ["^proved for all n > 2f and all ballots"]),
+    ("p10_multi.py --all-sizes", 2, ["covers only consensus, replicated logs"]),
+    ("p03_learner_with_invariant.py --all-sizes", 0, ["^proved for all n > 2f", "proposers = 2"]),
     ("seven_buyers.py", 0, ["^proved: two", "in all 22 states"]),
     ("flag.py --budget 8s --expect holds", 0, [r"^proved: .*\)$", "in all 3 states"]),
     ("king.py --faults byzantine -n 4 -f 1", 10, ["^violated: ", r"\A(?s:(?!.*designed for))"]),
@@ -1072,9 +1072,11 @@ def test_an_exception_is_not_the_violation_that_was_expected(required, code, wri
     assert done.returncode == code, done.stdout
 
 
-def test_a_refusal_comes_before_any_search():
-    verdict = q.check(load(str(CASES / "p01_nack.py"), None), all_sizes=True, verbose=True)
-    assert verdict.outcome == "inconclusive"
+def test_a_refusal_comes_before_any_search(write):
+    start = "    def start(self):\n"
+    text = (CASES / "paxos.py").read_text().replace(start, start + "        self.odd = self.n % 2\n")
+    verdict = q.check(load(str(write(text)), None), all_sizes=True, verbose=True)
+    assert verdict.outcome == "inconclusive" and "needs the value of n" in " ".join(str(verdict).split())
     assert "search" not in repr(verdict).partition("Jobs, with their work")[2]
 
 
@@ -1085,11 +1087,9 @@ def test_a_theorem_that_runs_contradict_gets_no_certificate(tmp_path):
     assert not file.exists()
 
 
-def test_the_advice_for_counting_oneself_is_not_that_for_a_dict(write):
+def test_a_proposer_that_counts_itself_without_voting_gets_a_counterexample(write):
     text = (CASES / "paxos.py").read_text().replace("2, set()", "2, {self.me}")
-    assert "use self.broadcast" in " ".join(
-        quorate("check", write(text), "--all-sizes").stdout.split()
-    )
+    assert quorate("check", write(text), "--all-sizes").stdout.startswith("violated: agreement")
 
 
 @pytest.mark.parametrize(
