@@ -1074,9 +1074,13 @@ def test_an_exception_is_not_the_violation_that_was_expected(required, code, wri
 
 def test_a_refusal_comes_before_any_search(write):
     start = "    def start(self):\n"
-    text = (CASES / "paxos.py").read_text().replace(start, start + "        self.odd = self.n % 2\n")
+    text = (
+        (CASES / "paxos.py").read_text().replace(start, start + "        self.odd = self.n % 2\n")
+    )
     verdict = q.check(load(str(write(text)), None), all_sizes=True, verbose=True)
-    assert verdict.outcome == "inconclusive" and "needs the value of n" in " ".join(str(verdict).split())
+    assert verdict.outcome == "inconclusive" and "needs the value of n" in " ".join(
+        str(verdict).split()
+    )
     assert "search" not in repr(verdict).partition("Jobs, with their work")[2]
 
 
