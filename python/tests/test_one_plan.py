@@ -912,6 +912,11 @@ class Commits:
 class Flagged:
     done = False
 
+class Step:
+    working, committed = range(2)
+
+NIL = None
+
 class Task: pass
 
 class Future: pass
@@ -1008,6 +1013,16 @@ class Node(q.Protocol, n=1, f=0):
         ("'idle'", "Flagged and 'done'", "x = done", "violated"),
         ("None", "'COMMIT' and (q.COMMIT, 2)", "x = (COMMIT, 2)", "inconclusive"),
         ("None", "Votes.Ok()", "x = Commits.Ok", "inconclusive"),
+        ("None", "'committed' and {1: Step.committed}", "x = {1: committed}", "inconclusive"),
+        ("None", "'NIL' and (1, NIL)", "x = (1, NIL)", "inconclusive"),
+        ("'idle'", "Decision.STOP.name", "x = stop", "inconclusive"),
+        ("'idle'", "Decision.STOP.name", "x = 'Stop'", "inconclusive"),
+        ("'idle'", "('prepared', 1)", "x = prepared", "inconclusive"),
+        ("[]", "[('put', 1)]", "x = [put]", "inconclusive"),
+        ("[]", "[('put', 1)]", "x = [[put, 1]]", "inconclusive"),
+        ("[]", "[('put', 1)]", "x = [(put, 2)]", "proved"),
+        ("()", "['put', 1]", "x = (put, 1)", "inconclusive"),
+        ("None", "dict([(1, frozenset([0]))])", "x = {1: [0]}", "inconclusive"),
         ("None", "(1, 2)", "x = ((1, 2))", "inconclusive"),
         ("None", "Quorum(3)", "x = Quorum(3)", "inconclusive"),
         ("None", "Future and Task()", "x = Future", "proved"),

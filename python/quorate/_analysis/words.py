@@ -17,6 +17,7 @@ from typing import Any, NamedTuple
 
 from quorate._analysis.inspection import Inspection
 from quorate._api import values as package_values
+from quorate._source.bytecode import instructions
 from quorate._source.places import is_library
 
 
@@ -91,12 +92,27 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
     signatures = set(map(_positional_parameters, named))
     parameters = signatures.pop() if len(signatures) == 1 else None
 
-    # In a class, a name in lower case is the first value of an attribute or of a field.
     constants = [member for name, member in members if name == word]
-    constants = [member for member in constants if word.isupper() or isinstance(member, enum.Enum)]
+    if not word.isupper() and _may_be_variable(inspection, word, constants):
+        constants = [member for member in constants if isinstance(member, enum.Enum)]
+
+    kinds = (int, float, str, tuple, type(None)) if word.isupper() else (int, float, str)
     values = [member._value_ if isinstance(member, enum.Enum) else member for member in constants]
-    is_constant = any(isinstance(value, int | float | str) and value != word for value in values)
+    is_constant = any(isinstance(value, kinds) and value != word for value in values)
     return Meaning(sorted(names), sorted(doubtful), parameters, is_constant)
+
+
+def _may_be_variable(inspection: Inspection, name: str, members: list[Any]) -> bool:
+    """Returns true if a member of a class seems to be the first value of an attribute."""
+    is_flag = all(type(member) is bool for member in members)
+    is_field = any(name in vars(cls).get("__dataclass_fields__", ()) for cls in inspection.classes)
+    stores = (
+        instruction.argval
+        for function in inspection.functions
+        for instruction, _ in instructions(function.__code__)
+        if instruction.opname == "STORE_ATTR"
+    )
+    return is_flag or is_field or name in stores
 
 
 def _visible_members(inspection: Inspection) -> list[tuple[str, Any]]:

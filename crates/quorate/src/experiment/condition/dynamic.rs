@@ -127,9 +127,41 @@ pub(super) fn named_words(literal: &Literal, words: &Vocabulary) -> Vec<String> 
     }
 }
 
-/// Returns whether `content` is what `literal` stands for. `.min(Match::Unclear)` turns a "yes"
-/// into "unclear", and `.max(Match::Unclear)` does so with a "no".
+/// Returns whether `content` is what `literal` stands for.
 pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
+    match equals_as_written(literal, content, words) {
+        Match::No if resembles(literal, content, words) => Match::Unclear,
+        result => result,
+    }
+}
+
+/// Returns true if a literal has the data of `content` in another form: in other capitals, in other
+/// brackets, or as the word that a tuple begins with.
+fn resembles(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
+    let is_same_text = |term: &Term| match (&literal.syntax, term) {
+        (Syntax::Bare, Term::Text(text)) if number(literal.source).is_none() => {
+            text.eq_ignore_ascii_case(literal.source)
+        }
+        (Syntax::Quoted(quoted), Term::Text(text)) => text.eq_ignore_ascii_case(quoted),
+        _ => false,
+    };
+
+    match (&literal.syntax, content) {
+        (Syntax::Bare | Syntax::Quoted(_), Term::Tuple(terms) | Term::List(terms)) => {
+            terms.first().is_some_and(is_same_text)
+        }
+        (Syntax::Tuple(items) | Syntax::Set(items), Term::List(terms))
+        | (Syntax::List(items) | Syntax::Set(items), Term::Tuple(terms))
+        | (Syntax::Tuple(items) | Syntax::List(items), Term::Set(terms)) => {
+            same_members(items, terms, |item, term| part_equals(item, term, words)) != Match::No
+        }
+        _ => is_same_text(content),
+    }
+}
+
+/// Does what [`equals`] does, without regard to other forms. `.min(Match::Unclear)` turns a "yes"
+/// into "unclear", and `.max(Match::Unclear)` does so with a "no".
+fn equals_as_written(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
     let equal = |literal: &Literal, content: &Term| part_equals(literal, content, words);
     match (&literal.syntax, content) {
         // An instant has no number in a search, although a run shows it with one.
@@ -235,8 +267,14 @@ fn part_equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
         _ => None,
     };
 
+    // A constant may also stand for `None` or a tuple.
+    let may_be_constant = matches!(literal.syntax, Syntax::Bare)
+        && matches!(content, Term::None | Term::Tuple(_))
+        && words.is_constant(literal.source.rsplit('.').next().unwrap_or(literal.source));
+
     let result = equals(literal, content, words);
-    if looks_alike == Some(Ordering::Equal) { result.max(Match::Unclear) } else { result }
+    let is_doubtful = may_be_constant || looks_alike == Some(Ordering::Equal);
+    if is_doubtful { result.max(Match::Unclear) } else { result }
 }
 
 /// Returns the arguments of a call of a class in the order of an object's `fields`, or `None`
