@@ -53,6 +53,31 @@ RIGHT = {
             f"    def on_timer(self, name):\n        {CATCHES_UP}\n",
         ),
     ),
+    "a follower drops its command, and a timer applies": (
+        (
+            "        self.command = (self.me, self.requests, value)\n        self.append(self.command)",
+            "        self.append((self.me, self.requests, value))",
+        ),
+        (NO_OP, ""),
+        ("self.commit_index = 0", "self.commit_index = self.applied = 0"),
+        (f"            {APPLIES}\n", ""),
+        (
+            "    def on_timer(self, name):\n",
+            f"    def on_timer(self, name):\n        {CATCHES_UP}\n",
+        ),
+    ),
+    "two indices are swapped": (
+        (
+            FOLLOWS,
+            lines(
+                2,
+                "low, high = commit_index, entries.last_index",
+                "while low > high:",
+                "    low, high = high, low",
+                "self.commit(low)",
+            ),
+        ),
+    ),
     "each message applies what is committed": (
         ("self.commit_index = 0", "self.commit_index = self.applied = 0"),
         (f"            {APPLIES}\n", ""),

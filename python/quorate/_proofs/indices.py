@@ -100,7 +100,9 @@ class Index:
         if Sort.INTEGER in (self._sort, other._sort):
             return dialogue().choose(2) == 1
         low, high = self._as_end(), other._as_end()
-        return low != high and bool(fact("IsBelow", low, high))
+        if low == high or dialogue().facts.get(("IsBelow", high, low)):
+            return False
+        return bool(fact("IsBelow", low, high))
 
     def __lt__(self, other: object) -> Any:
         index = _operand(other)

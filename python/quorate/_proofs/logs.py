@@ -226,6 +226,7 @@ class Table(_Opaque):
         term = process._term_of_name() if type(process) is Number else None
         if term is None:
             dialogue().refuse("looks into a q.Indices by a number; use sender or self.me")
+        assert dialogue().names[term].role == 0, "a class with a log has no roles"
         return PARTIES.get(term)
 
     def reached_by(self, count: Any) -> Index:

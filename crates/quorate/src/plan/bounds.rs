@@ -37,6 +37,9 @@ use crate::scope::{Limit, Limits};
 use crate::script::{Event, Strategy};
 use crate::task::Task;
 
+/// The parameter that says how often each process is given its input.
+pub(super) const EACH: &str = "each";
+
 /// The highest bound on rounds beside any restarts or timeouts, unless one is given.
 const USUAL_ROUNDS: u16 = 2;
 

@@ -34,7 +34,7 @@ use quorate_kernel::any::NO_DEADLOCK;
 use quorate_kernel::{Faults, Group, Links};
 use quorate_trace::Outcome;
 
-use super::bounds::{for_random_runs, inputs_of_proposers, with_one_parameter_changed};
+use super::bounds::{EACH, for_random_runs, inputs_of_proposers, with_one_parameter_changed};
 use super::breadth_first::{BRIEF, briefly, scaled, with_work};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
@@ -50,8 +50,6 @@ use crate::scope::Limits;
 use crate::task::Task;
 use crate::work::Work;
 
-/// The parameter that says how often each process is given its input.
-const EACH: &str = "each";
 /// The most combinations of parameters that are searched. The others get random runs.
 const SETTINGS_MAX: usize = 16;
 /// The most combinations that get random runs beside a proof, and the work of those runs.

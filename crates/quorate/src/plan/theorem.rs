@@ -11,7 +11,7 @@ use quorate_catalogue::coverage::Covered;
 use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Group, Inputs, Timing};
 
-use super::bounds::{for_random_runs, narrowed};
+use super::bounds::{EACH, for_random_runs, narrowed};
 use super::breadth_first::briefly;
 use super::guided::PROBE;
 use super::scheduler::Scheduler;
@@ -370,8 +370,33 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
         return Ok(Some(runs));
     }
 
+    let runs = Vec::from_iter(late_requests(scheduler, witness, theorem)?);
+    if exercise(&runs, theorem) {
+        return Ok(Some(runs));
+    }
+
     let runs = Vec::from_iter(lone_attempt(scheduler, witness)?);
     Ok(exercise(&runs, theorem).then_some(runs))
+}
+
+/// Makes a run in which the requests keep coming. A process that does not lead may drop its
+/// request, and at first nobody leads. The prover for ballots covers any number of requests.
+fn late_requests(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    theorem: &Evidence,
+) -> Result<Option<Evidence>> {
+    if asked.code.anonymous.is_none() || asked.question.subject.set.contains_key(EACH) {
+        return Ok(None);
+    }
+
+    let proved = theorem.findings.iter().filter(|(_, finding)| finding.holds());
+    let mut question = for_random_runs(asked)?.question.set(EACH, "100");
+    question.subject.require = proved.map(|(required, _)| required.name.into()).collect();
+    question.subject.require.retain(|name| !is_no_panic(name));
+
+    let Some(busy) = asked.try_with(question) else { return Ok(None) };
+    scheduler.attempt("real runs", &busy, Engine::Calm, Some(LONE_WORK)).map(Some)
 }
 
 /// Searches the runs with one input and one timeout. If all processes draw the same epochs at the

@@ -45,7 +45,7 @@ pub(super) fn rules(
             Ok(()) => {
                 let mut rules = lists.into_rules()?;
                 if rules.has_log {
-                    merge_edges(&mut rules);
+                    merge_edges(&mut rules, effort)?;
                 }
                 return Ok(rules);
             }

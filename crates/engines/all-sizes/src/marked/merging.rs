@@ -10,9 +10,10 @@ use std::cmp::Ordering;
 use rustc_hash::FxHashMap;
 
 use super::Few;
+use super::effort::{Effort, Result};
 use super::rules::{Counting, Edge, MessageId, Numbered, Rule, RuleId, Rules, StateId, Stimulus};
 
-pub(super) fn merge_edges(rules: &mut Rules) {
+pub(super) fn merge_edges(rules: &mut Rules, effort: &Effort<'_>) -> Result<()> {
     let mut merged = Numbered::<Rule>::default();
     let mut unions = Numbered::<Vec<MessageId>>::default();
     let mut results = Numbered::<Rule>::default();
@@ -21,6 +22,7 @@ pub(super) fn merge_edges(rules: &mut Rules) {
     // The new rule for a result and its union.
     let mut new_ids = FxHashMap::<(usize, Option<usize>), RuleId>::default();
     for (source, edges) in rules.edges.iter_mut().enumerate() {
+        effort.spend(1 + edges.len() as u64 / 8)?;
         let mut causes = Vec::<(usize, StateId, Option<MessageId>)>::new();
         for Edge { rule, target } in std::mem::take(edges) {
             let result = &results[result_ids[rule]];
@@ -47,6 +49,7 @@ pub(super) fn merge_edges(rules: &mut Rules) {
 
     rules.rules = merged.all;
     rules.unions = unions.all;
+    Ok(())
 }
 
 /// Returns a rule without what no world looks at. That includes its message, unless that makes its

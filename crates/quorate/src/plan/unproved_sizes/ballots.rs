@@ -11,6 +11,7 @@ use crate::all_sizes::ballots::{has_log, have_all_inputs, visit_unproved};
 use crate::engine::TERMINATION;
 use crate::error::Result;
 use crate::evidence::Evidence;
+use crate::plan::bounds::EACH;
 use crate::plan::theorem::work_of_prover;
 use crate::question::{Max, Method, Question};
 
@@ -110,7 +111,7 @@ fn search_log(asker: &mut Asker<'_>, group: Group, mut question: Question) -> Re
     let time = if group.n > 2 { LARGE_TIME } else { SMALL_LOG_TIME };
     question.budget.budget.get_or_insert(asker.asked.resources.elapsed() + time);
     question.search.guided = Some(100);
-    question.subject.set.entry("each".into()).or_insert_with(|| "2".into());
+    question.subject.set.entry(EACH.into()).or_insert_with(|| "2".into());
     asker.ask(question)
 }
 
