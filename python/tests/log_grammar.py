@@ -55,8 +55,8 @@ RIGHT = {
     ),
     "a follower drops its command, and a timer applies": (
         (
-            "        self.command = (self.me, self.requests, value)\n        self.append(self.command)",
-            "        self.append((self.me, self.requests, value))",
+            "self.command = (self.me, self.requests, value)\n        self.append(self.command)",
+            "self.append((self.me, self.requests, value))",
         ),
         (NO_OP, ""),
         ("self.commit_index = 0", "self.commit_index = self.applied = 0"),

@@ -140,6 +140,7 @@ def test_another_style_is_proved_too(write, story):
     assert verdict.proved, verdict
 
 
+@pytest.mark.full_size
 def test_a_max_over_a_dict_that_is_not_counted_gets_advice(write):
     counts = (STORES, lines(4, STORES, "self.acks.add(sender)"))
     empties = ('"accepting", {}', '"accepting", {}; self.acks = set()')
@@ -274,7 +275,9 @@ def test_a_stand_in_has_no_public_member_that_the_real_thing_lacks():
         assert {name for name in dir(stand_in) if name[0] != "_"} <= set(dir(real))
 
 
-@pytest.mark.parametrize("name", ["leads_in_place", "leads_by_names"])
+@pytest.mark.parametrize(
+    "name", cases(["leads_in_place", "leads_by_names"], slow=["leads_in_place"])
+)
 def test_a_change_within_a_class_can_make_a_leader(write, name):
     verdict = finished_proof(load(str(write(sources("all_sizes")[name])), None), ["one-leader"])
     assert verdict.requirements["one-leader"] != "holds", verdict
@@ -335,7 +338,9 @@ ONE_KING = """
 """
 
 
-@pytest.mark.parametrize("story", cases(ALARMING, slow=list(ALARMING)[5:]))
+@pytest.mark.parametrize(
+    "story", cases(ALARMING, slow=set(ALARMING) - {"a leader takes a new term with it"})
+)
 def test_the_prover_and_the_verifier_each_reject_a_wrong_change(write, tmp_path, story):
     source = changed(*ALARMING[story])
     requirement, file = safety_of(source), write(source)

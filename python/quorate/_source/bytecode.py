@@ -31,6 +31,11 @@ def _disassembled(code: types.CodeType, file: str, _: bytes) -> Sequence[tuple[I
     return tuple(listed)
 
 
+def forget_instructions() -> None:
+    """Frees the instructions that have been listed so far."""
+    _disassembled.cache_clear()
+
+
 def instructions(code: types.CodeType) -> Iterator[tuple[Instruction, Place]]:
     """Yields the instructions of a function and of those nested in it, each with its line."""
     yield from own_instructions(code)

@@ -31,6 +31,7 @@ from importlib.machinery import ModuleSpec, PathFinder, SourceFileLoader
 from pathlib import Path
 from typing import Any
 
+from quorate._source.bytecode import forget_instructions
 from quorate._source.places import PACKAGE, is_library
 
 Definition = ast.FunctionDef | ast.AsyncFunctionDef
@@ -240,6 +241,9 @@ class Source:
 
 _parsed = functools.lru_cache(maxsize=256)(Source)
 
+#: The most parsed texts that one check leaves to the next.
+_SOURCES_KEPT_MAX = 24
+
 #: The text of each file that the package itself has executed, by its absolute path.
 _executed: dict[str, str] = {}
 
@@ -248,7 +252,7 @@ _read: dict[str, Source | str] = {}
 
 #: The text that each module's file had at its import, or `None` if that text is lost. The
 #: `__spec__` beside it stands for that import, because `importlib.reload` makes a new one.
-_imported: dict[str, tuple[ModuleSpec, Source | None]] = {}
+_imported: dict[str, tuple[ModuleSpec, str | None]] = {}
 
 
 class _ImportLog:
@@ -331,6 +335,12 @@ sys.meta_path.insert(0, _import_log)
 def forget_files() -> None:
     """Begins a check. It reads each file anew and only once, so all its parts see one text."""
     _read.clear()
+
+    # A replay scans all objects of the program several times, so what earlier checks have left
+    # behind would slow it down.
+    if _parsed.cache_info().currsize > _SOURCES_KEPT_MAX:
+        _parsed.cache_clear()
+        forget_instructions()
 
 
 def _text_on_disk(file: str) -> str:
@@ -449,13 +459,15 @@ def sources_of_module(variables: dict[str, Any]) -> list[Source]:
     if not isinstance(spec, ModuleSpec):
         return [source]
     if file not in _imported or _imported[file][0] is not spec:
-        _imported[file] = (spec, _import_log.take(spec, source))
+        taken = _import_log.take(spec, source)
+        _imported[file] = (spec, taken.text if taken else None)
 
     earlier = _imported[file][1]
     if earlier is None:
         raise changed_since_import(file)
-    if earlier.text != source.text and ast.dump(earlier.tree) != ast.dump(source.tree):
-        raise changed_since_import(file)
+    if earlier != source.text:
+        if ast.dump(_parsed(file, earlier, False).tree) != ast.dump(source.tree):
+            raise changed_since_import(file)
     return [source]
 
 
