@@ -4,7 +4,16 @@ import random
 
 from conftest import ASSIGNMENTS
 
-RAFT = (ASSIGNMENTS / "raft-for-all-sizes" / "right" / "forwarding.py").read_text()
+#: The solution of the assignment, which here also numbers its commands.
+RAFT = (
+    (ASSIGNMENTS / "raft-for-all-sizes" / "right" / "forwarding.py")
+    .read_text()
+    .replace("    command = q.durable", "    requests = q.durable(0)\n    command = q.durable")
+    .replace(
+        "self.command = (self.me, 1,",
+        "self.requests += 1\n        self.command = (self.me, self.requests,",
+    )
+)
 
 COMPARES = "last >= self.last()"
 CONFIRMS = "Stored(self.term, entries.last_index)"
@@ -28,6 +37,12 @@ CATCHES_UP = lines(
     "if self.commit_index > self.applied:",
     "    self.apply(self.log[self.applied : self.commit_index])",
     "    self.applied = self.commit_index",
+)
+SETS_TIMER = 'self.set_timer("apply", 20)'
+ON_TIMER = lines(
+    2,
+    'if name == "apply":',
+    lines(3, f"    {SETS_TIMER}", CATCHES_UP.replace("\n", "\n    "), "return"),
 )
 
 RIGHT = {
@@ -59,11 +74,11 @@ RIGHT = {
             "self.append((self.me, self.requests, value))",
         ),
         (NO_OP, ""),
-        ("self.commit_index = 0", "self.commit_index = self.applied = 0"),
+        ("self.commit_index = 0", lines(2, "self.commit_index = self.applied = 0", SETS_TIMER)),
         (f"            {APPLIES}\n", ""),
         (
             "    def on_timer(self, name):\n",
-            f"    def on_timer(self, name):\n        {CATCHES_UP}\n",
+            f"    def on_timer(self, name):\n        {ON_TIMER}\n",
         ),
     ),
     "two indices are swapped": (
@@ -138,7 +153,10 @@ WRONG = {
     "begins matchIndex at its length": (
         (RESETS, "self.match_index, self.next_index = q.Indices(len(self.log)), q.Indices()"),
     ),
-    "confirms its whole log": ((CONFIRMS, "Stored(self.term, len(self.log))"),),
+    "confirms its whole log, and has no no-op": (
+        (CONFIRMS, "Stored(self.term, len(self.log))"),
+        (NO_OP, ""),
+    ),
     "confirms one more": ((CONFIRMS, "Stored(self.term, entries.last_index + 1)"),),
     "confirms what it has rejected": (
         ("Rejected(self.term))\n            return", "Rejected(self.term))"),

@@ -321,7 +321,7 @@ ALARMING = {
     ),
     "an epoch is joined twice": (
         "epochs_and_dict",
-        ("if term > self.term", "if term >= self.term"),
+        ("if term > self.term", "if term >= self.term and sender != self.me"),
     ),
     "a leader counts itself without storing its value": (
         "epochs_and_dict",

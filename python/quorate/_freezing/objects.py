@@ -100,15 +100,15 @@ class Form(NamedTuple):
     is_mutable: bool
 
 
-def _log(entries: tuple[Any, ...]) -> Log:
+def _log(content: tuple[list[Any]]) -> Log:
     log = Log()
-    log._entries = entries
+    log._entries = tuple(content[0])
     return log
 
 
-#: These have their entries as their parts, so that a report shows no further brackets.
+#: A report shows these without the names of their private fields.
 _FORMS_OF_LOGS = {
-    Log: Form(lambda log: log._entries, _log, True),
+    Log: Form(lambda log: (list(log._entries),), _log, True),
     Entries: Form(
         lambda part: (part.prev_index, part._prev_term, *part._entries),
         lambda parts: Entries(parts[0], parts[1], parts[2:]),

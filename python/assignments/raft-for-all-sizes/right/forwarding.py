@@ -48,7 +48,6 @@ class Raft(q.Protocol, restarts=True):
     term = q.durable(q.Ballot())
     voted_for = q.durable(None)
     log = q.durable(q.Log())
-    requests = q.durable(0)
     command = q.durable(None)
 
     def start(self):
@@ -61,8 +60,7 @@ class Raft(q.Protocol, restarts=True):
         return self.log.last_term, len(self.log)
 
     def on_input(self, value):
-        self.requests += 1
-        self.command = (self.me, self.requests, value)
+        self.command = (self.me, 1, value)
         self.append(self.command)
 
     def on_timer(self, name):

@@ -106,9 +106,9 @@ pub(super) struct World {
     /// owner. The same follows for each union of messages.
     pub(super) senders: Vec<[Kinds; 2]>,
     /// The rules that some process follows, each with whether that is the owner.
-    pub(super) followed: BTreeSet<(RuleId, bool)>,
+    pub(super) followed: Vec<(RuleId, bool)>,
     /// Those that it follows while it does not owe the duty of the owner.
-    pub(super) followed_without_duty: BTreeSet<(RuleId, bool)>,
+    pub(super) followed_without_duty: Vec<(RuleId, bool)>,
     /// All steps that do something. Only the open world has them.
     pub(super) steps: Vec<Step>,
 }

@@ -28,9 +28,6 @@ const CHECKS_MAX: usize = 2;
 const LARGE_RUNS: u64 = 2_000;
 const LARGE_TIME: Duration = Duration::from_secs(10);
 
-/// The time for one or two processes with logs, if there is no budget.
-const SMALL_LOG_TIME: Duration = Duration::from_secs(1);
-
 /// The time for the search of a long duel if there is no budget. For Paxos it needs a few seconds.
 const DUEL_TIME: Duration = Duration::from_secs(60);
 
@@ -108,9 +105,7 @@ fn check_group(asker: &mut Asker<'_>, group: Group, names: &[String]) -> Result<
 /// Searches a group whose processes have logs. No search of those ends, because a leader may append
 /// in each term. Most bugs need a leader to have two commands.
 fn search_log(asker: &mut Asker<'_>, group: Group, mut question: Question) -> Result<OneSize> {
-    let time = if group.n > 2 { LARGE_TIME } else { SMALL_LOG_TIME };
-    question.budget.budget.get_or_insert(asker.asked.resources.elapsed() + time);
-    question.search.guided = Some(100);
+    question.search.guided = Some(if group.n > 2 { 100 } else { 2 });
     question.subject.set.entry(EACH.into()).or_insert_with(|| "2".into());
     asker.ask(question)
 }
