@@ -189,8 +189,9 @@ pub(super) fn settings(
     let mut sampled = combinations(asked, SAMPLED_SETTINGS_MAX);
     sampled.retain(|other| searched.iter().all(|known| known.subject.set != other.subject.set));
 
-    // The prover for ballots gives a process any number of inputs.
-    if is_all_by_marked_quorums(asked, ledger) {
+    // The prover for ballots gives a process any number of inputs, so its result would be the same.
+    let has_no_proof = asked.task == Task::AllSizes && !ledger.has_theorem();
+    if asked.code.anonymous.is_some() && (has_no_proof || is_all_by_theorem(asked, ledger)) {
         let given = &asked.question.subject.set;
         let is_new = |setting: &Question| setting.subject.set.get(EACH) == given.get(EACH);
         searched.retain(is_new);
@@ -236,13 +237,12 @@ pub(super) fn settings(
     sample_settings(scheduler, asked, sampled)
 }
 
-fn is_all_by_marked_quorums(asked: &Experiment, ledger: &Ledger) -> bool {
+fn is_all_by_theorem(asked: &Experiment, ledger: &Ledger) -> bool {
     let theorems = ledger.evidence.iter().filter(|evidence| evidence.theorem().is_some());
     let has_proof = |required: &Required| {
         theorems.clone().any(|theorem| theorem.finding(required.name).is_some_and(Finding::holds))
     };
-    asked.code.anonymous.is_some()
-        && asked.requirements().is_ok_and(|all| all.required.iter().all(has_proof))
+    asked.requirements().is_ok_and(|all| all.required.iter().all(has_proof))
 }
 
 fn is_setting_proved(ledger: &Ledger, setting: &Question) -> bool {

@@ -4,8 +4,8 @@ use quorate_all_sizes::marked::{self, Prover};
 use quorate_all_sizes::{FaultKind, Resilience, Sizes, Theorem};
 use quorate_threshold::Threshold;
 use quorate_threshold::voting::machine::{
-    Answer, Audience, Commit, Datum, Effects, Event, Handle, LogQuestion, Machine, Party, Pattern,
-    Question, Reply, Variable, VariableKind,
+    Answer, Audience, Commit, Datum, Effects, Event, Few, Handle, LogQuestion, Machine, Party,
+    Pattern, Question, Reply, Variable, VariableKind,
 };
 
 /// The variables.
@@ -35,7 +35,7 @@ type Asked<T> = Result<T, Box<Reply>>;
 
 impl Raft {
     fn datum(&mut self, word: &'static str, terms: &[u64], logs: &[Handle]) -> Datum {
-        let mut ballots = Vec::from_iter(terms.iter().copied().filter(|term| *term != 0));
+        let mut ballots = Few::from_iter(terms.iter().copied().filter(|term| *term != 0));
         ballots.sort_unstable();
         ballots.dedup();
 
@@ -136,7 +136,7 @@ impl Step<'_> {
     }
 
     fn take_role(&mut self, role: &'static str) -> Asked<()> {
-        let voters = vec![self.number(Question::NewVoters)? as u8];
+        let voters = Few::from_slice(&[self.number(Question::NewVoters)? as u8]);
         let datum = Datum { voters, ..self.raft.datum(role, &[], &[]) };
         self.write(ROLE, datum);
         Ok(())

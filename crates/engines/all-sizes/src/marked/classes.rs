@@ -45,14 +45,14 @@ impl Places {
     }
 
     /// Returns each way to give the ballots numbers, in every order relative to the `known` ones.
-    pub(super) fn numberings(self, known: &[u64]) -> Vec<Vec<u64>> {
+    pub(super) fn numberings(self, known: &[u64]) -> Vec<Few<u64>> {
         let highs = placements(known, self.above, C, u64::MAX);
         let mut all = Vec::new();
         for low in placements(known, self.below, 0, C) {
             for high in &highs {
                 let mut ballots = low.clone();
                 ballots.extend(self.has_c.then_some(C));
-                ballots.extend(high);
+                ballots.extend_from_slice(high);
                 all.push(ballots);
             }
         }
@@ -75,7 +75,7 @@ impl Class {
         Self {
             pattern: datum.pattern,
             places: Places::of(&datum.ballots),
-            names: Few::from_slice(&datum.names),
+            names: datum.names.clone(),
             logs: datum.logs.iter().map(|handle| handles[usize::from(*handle)]).collect(),
         }
     }
@@ -86,7 +86,7 @@ impl Class {
         self.places.numberings(known).into_iter().map(|ballots| Datum {
             pattern: self.pattern,
             ballots,
-            names: self.names.to_vec(),
+            names: self.names.clone(),
             ..Datum::default()
         })
     }
@@ -94,12 +94,12 @@ impl Class {
 
 /// Returns each way to place so many distinct ballots strictly between `floor` and `ceiling`. A
 /// ballot is equal to one of the `known`, which are sorted, or lies between two of those.
-pub(super) fn placements(known: &[u64], count: u8, floor: u64, ceiling: u64) -> Vec<Vec<u64>> {
+pub(super) fn placements(known: &[u64], count: u8, floor: u64, ceiling: u64) -> Vec<Few<u64>> {
     if count == 0 {
-        return vec![Vec::new()];
+        return vec![Few::new()];
     }
 
-    let mut places = Vec::new();
+    let mut places = smallvec::SmallVec::<[u64; 16]>::new();
     let mut previous = floor;
     for &next in known.iter().filter(|ballot| floor < **ballot && **ballot < ceiling) {
         assert!(next - previous > 1, "a step has too few ballots to use up the room");

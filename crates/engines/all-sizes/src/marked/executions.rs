@@ -201,7 +201,7 @@ pub(super) type Outcome = std::result::Result<Effects, String>;
 pub(super) struct OwnVariable {
     pub(super) variable: usize,
     pub(super) content: ContentId,
-    pub(super) registers: Vec<u8>,
+    pub(super) registers: Few<u8>,
 }
 
 /// The surroundings of the steps of one part in one state.

@@ -13,6 +13,7 @@ use quorate_threshold::voting::machine::{
 };
 use quorate_threshold::{Threshold, ThresholdFact};
 use rustc_hash::FxHashMap;
+use smallvec::SmallVec;
 
 use super::arithmetic;
 use super::effort::{Effort, Interruption, Result};
@@ -32,14 +33,14 @@ pub(super) struct Call {
 
 impl Call {
     /// Returns the ballots that the step has seen, in ascending order.
-    fn ballots(&self) -> Vec<u64> {
-        let mut ballots = Vec::with_capacity(8);
+    fn ballots(&self) -> SmallVec<[u64; 16]> {
+        let mut ballots = SmallVec::new();
         if let Event::Message(message) = &self.event {
-            ballots.extend(&message.ballots);
+            ballots.extend_from_slice(&message.ballots);
         }
         for (index, answer) in self.answers.iter().enumerate() {
             match answer {
-                Answer::Content(content) => ballots.extend(&content.ballots),
+                Answer::Content(content) => ballots.extend_from_slice(&content.ballots),
                 Answer::Number(ballot) if self.draw == Some(index) => ballots.push(*ballot),
                 _ => {}
             }

@@ -36,8 +36,7 @@ mod verify;
 mod words;
 mod worlds;
 
+use quorate_threshold::voting::machine::Few;
+
 pub use self::prover::{Obstacle, Proof, Prover, is_covered};
 pub use self::verify::verify;
-
-/// A list that is short in almost every step. A proof makes millions of them.
-type Few<T> = smallvec::SmallVec<[T; 4]>;

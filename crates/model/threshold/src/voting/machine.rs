@@ -86,19 +86,22 @@ pub type Pattern = u32;
 /// time. The prover gives out these numbers, and keeps what it knows of each to itself.
 pub type Handle = u8;
 
+/// A list that is short in almost every step. A proof makes millions of them.
+pub type Few<T> = smallvec::SmallVec<[T; 4]>;
+
 /// A message, or the content of a variable.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Datum {
     /// All of the datum but the following.
     pub pattern: Pattern,
     /// Its ballots in ascending order, without duplicates and without the default ballot.
-    pub ballots: Vec<u64>,
+    pub ballots: Few<u64>,
     /// For each name of a process in it, whether that is the owner.
-    pub names: Vec<bool>,
+    pub names: Few<bool>,
     /// The register of each of its sets of voters. A message has none.
-    pub voters: Vec<u8>,
+    pub voters: Few<u8>,
     /// Its chains and indices. An entry of a dict by sender has none.
-    pub logs: Vec<Handle>,
+    pub logs: Few<Handle>,
 }
 
 /// A variable of a process.

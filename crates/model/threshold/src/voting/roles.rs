@@ -311,7 +311,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
         let names = registers.keys().cloned().collect();
         let new_memory: Memory<H> = (after.expect("the handler has returned"), names);
         let mut new_memory = step.shared.patterns.datum(new_memory, memory_text)?;
-        new_memory.voters.extend(registers.values());
+        new_memory.voters.extend(registers.values().copied());
         step.write(memory_variable, new_memory);
 
         for disk in disks {

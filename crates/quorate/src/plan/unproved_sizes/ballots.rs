@@ -105,7 +105,11 @@ fn check_group(asker: &mut Asker<'_>, group: Group, names: &[String]) -> Result<
 /// Searches a group whose processes have logs. No search of those ends, because a leader may append
 /// in each term. Most bugs need a leader to have two commands.
 fn search_log(asker: &mut Asker<'_>, group: Group, mut question: Question) -> Result<OneSize> {
-    question.search.guided = Some(if group.n > 2 { 100 } else { 2 });
+    if group.n <= 2 {
+        return asker.ask(question.max_timeouts(3).max_crashes(1));
+    }
+
+    question.search.guided = Some(100);
     question.subject.set.entry(EACH.into()).or_insert_with(|| "2".into());
     asker.ask(question)
 }

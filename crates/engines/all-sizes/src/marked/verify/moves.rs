@@ -47,7 +47,7 @@ pub(super) struct Run<'r, 'a> {
     state: &'r State,
     trigger: Trigger,
     /// The sets of each variable of the state that has some.
-    sets_of: BTreeMap<usize, Vec<u8>>,
+    sets_of: BTreeMap<usize, Few<u8>>,
     outcome: Outcome,
 }
 
@@ -57,7 +57,7 @@ impl<'r, 'a> Run<'r, 'a> {
         state: &'r State,
         trigger: Trigger,
     ) -> Result<Outcome, String> {
-        let (mut sizes, mut sets_of) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        let (mut sizes, mut sets_of) = (Vec::new(), BTreeMap::<_, Few<_>>::new());
         for &(variable, shape) in &state.contents {
             for &size in &builder.rules.shapes.items[shape].sizes {
                 sets_of.entry(variable).or_default().push(sizes.len() as u8);
@@ -241,7 +241,7 @@ impl<'r, 'a> Run<'r, 'a> {
         handlers.learn(variable)?;
         if handlers.part_of[variable] == self.state.part {
             self.outcome.read.insert(variable);
-            let sets = self.sets_of.get(&variable).map_or(&[][..], Vec::as_slice);
+            let sets = self.sets_of.get(&variable).map_or(&[][..], Few::as_slice);
             return Ok(self.given(path, variable, self.state.get(variable), sets));
         }
         if self.trigger == Trigger::Boot && !handlers.variables[variable].kind.survives_crash() {

@@ -92,7 +92,7 @@ impl Path {
         Ok(Shape {
             pattern: datum.pattern,
             ballots: datum.ballots.iter().map(|ballot| ballot.cmp(&self.c)).collect(),
-            names: Few::from_slice(&datum.names),
+            names: datum.names.clone(),
             sizes: Few::new(),
             logs: datum
                 .logs
@@ -190,9 +190,10 @@ impl Path {
 
     /// Returns the paths whose next answer is a datum of some shape, in each order of the ballots.
     pub(super) fn given(&self, shape: &Shape, voters: &[u8]) -> Vec<Self> {
-        let (pattern, names) = (shape.pattern, shape.names.to_vec());
+        let (pattern, names) = (shape.pattern, shape.names.clone());
         let logs = (self.handles.len()..).take(shape.logs.len()).map(|next| next as u8).collect();
-        let blank = Datum { pattern, ballots: Vec::new(), names, voters: voters.to_vec(), logs };
+        let blank =
+            Datum { pattern, ballots: Few::new(), names, voters: Few::from_slice(voters), logs };
 
         let mut first = self.clone().with(Answer::Content(blank));
         first.handles.extend(&shape.logs);
