@@ -408,6 +408,10 @@ def mutant(source, seed):
 def test_no_proof_of_a_mutant_disagrees_with_a_search_or_a_simulated_run(write, name):
     for seed in seeds(short=2, full=8):
         source = mutant(RIGHT[name], seed)
+        # A class that draws no ballot is not given to this prover.
+        if "_above(" not in source:
+            continue
+
         requirement, cls = safety_of(source), load(str(write(source)), None)
         if finished_proof(cls, [requirement]).requirements[requirement] != "holds":
             continue
