@@ -62,7 +62,7 @@ def ask(content, condition):
 
         # No message comes, but a condition may name only what the code has.
         def on_message(self, sender, message):
-            self.x = LEAVES
+            self.x = LEAVES, Vote
 
     return q.check(Holder, n=2, f=0, max_timeouts=0, require=f"never {condition}").outcome
 

@@ -949,6 +949,8 @@ class Decision(enum.Enum):
 class Mode:
     name: str
 
+NOOP = Mode("noop")
+
 class State:
     WRITE = Mode("WRITE")
 
@@ -1016,13 +1018,21 @@ class Node(q.Protocol, n=1, f=0):
         ("None", "'committed' and {1: Step.committed}", "x = {1: committed}", "inconclusive"),
         ("None", "'NIL' and (1, NIL)", "x = (1, NIL)", "inconclusive"),
         ("'idle'", "Decision.STOP.name", "x = stop", "inconclusive"),
-        ("'idle'", "Decision.STOP.name", "x = 'Stop'", "inconclusive"),
+        ("'idle'", "Decision.STOP.name", "x = 'Stop'", "proved"),
         ("'idle'", "('prepared', 1)", "x = prepared", "inconclusive"),
         ("[]", "[('put', 1)]", "x = [put]", "inconclusive"),
         ("[]", "[('put', 1)]", "x = [[put, 1]]", "inconclusive"),
         ("[]", "[('put', 1)]", "x = [(put, 2)]", "proved"),
         ("()", "['put', 1]", "x = (put, 1)", "inconclusive"),
-        ("None", "dict([(1, frozenset([0]))])", "x = {1: [0]}", "inconclusive"),
+        ("None", "dict([(1, frozenset([0]))])", "x = {1: [p0]}", "inconclusive"),
+        ("[]", "'NOOP' and [NOOP]", "x = [NOOP]", "inconclusive"),
+        ("[]", "[(Decision.STOP, 1)]", "x = [stop]", "inconclusive"),
+        ("None", "'entry' and Entry(3, 1)", "x = entry(3, 1)", "inconclusive"),
+        ("[]", "[Slot(3, 'put')]", "x = [[3, put]]", "inconclusive"),
+        ("[]", "'term command' and [Slot(3, 1)]", "x = [{term: 3, command: 1}]", "inconclusive"),
+        ("None", "dict([(self.me, [])])", "x = {p0: set()}", "inconclusive"),
+        ("None", "dict([(1, frozenset([0]))])", "x = {1: p0}", "inconclusive"),
+        ("None", "dict([(1, frozenset([0]))])", "x = {1: {1}}", "proved"),
         ("None", "(1, 2)", "x = ((1, 2))", "inconclusive"),
         ("None", "Quorum(3)", "x = Quorum(3)", "inconclusive"),
         ("None", "Future and Task()", "x = Future", "proved"),

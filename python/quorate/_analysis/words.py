@@ -17,7 +17,6 @@ from typing import Any, NamedTuple
 
 from quorate._analysis.inspection import Inspection
 from quorate._api import values as package_values
-from quorate._source.bytecode import instructions
 from quorate._source.places import is_library
 
 
@@ -93,26 +92,34 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
     parameters = signatures.pop() if len(signatures) == 1 else None
 
     constants = [member for name, member in members if name == word]
-    if not word.isupper() and _may_be_variable(inspection, word, constants):
-        constants = [member for member in constants if isinstance(member, enum.Enum)]
+    for cls in visible.values():
+        if _is_first_value(cls, word):
+            del constants[list(map(id, constants)).index(id(vars(cls)[word]))]
 
-    kinds = (int, float, str, tuple, type(None)) if word.isupper() else (int, float, str)
     values = [member._value_ if isinstance(member, enum.Enum) else member for member in constants]
-    is_constant = any(isinstance(value, kinds) and value != word for value in values)
+    is_constant = any(_is_other_data(value, word) for value in values)
     return Meaning(sorted(names), sorted(doubtful), parameters, is_constant)
 
 
-def _may_be_variable(inspection: Inspection, name: str, members: list[Any]) -> bool:
-    """Returns true if a member of a class seems to be the first value of an attribute."""
-    is_flag = all(type(member) is bool for member in members)
-    is_field = any(name in vars(cls).get("__dataclass_fields__", ()) for cls in inspection.classes)
-    stores = (
-        instruction.argval
-        for function in inspection.functions
-        for instruction, _ in instructions(function.__code__)
-        if instruction.opname == "STORE_ATTR"
-    )
-    return is_flag or is_field or name in stores
+def _is_first_value(cls: type, name: str) -> bool:
+    """Returns true if a member of the user's class seems to be the first value of an attribute."""
+    if name.isupper() or name not in vars(cls) or not _is_users(cls):
+        return False
+    has_instances = hasattr(cls, "_quorate") or "__dataclass_fields__" in vars(cls)
+    return has_instances or type(vars(cls)[name]) is bool
+
+
+def _is_other_data(value: object, name: str) -> bool:
+    """Returns true if a constant stands for something other than the text that is its name."""
+    if isinstance(value, int | float | str):
+        return value != name
+    return name.isupper() and not isinstance(value, type | types.ModuleType | types.FunctionType)
+
+
+def _is_users(member: type | types.ModuleType) -> bool:
+    module = sys.modules.get(member.__module__) if isinstance(member, type) else member
+    file = vars(module).get("__file__", "<frozen>") if module else ""
+    return module is sys.modules["__main__"] or not is_library(file or "")
 
 
 def _visible_members(inspection: Inspection) -> list[tuple[str, Any]]:
@@ -137,9 +144,7 @@ def _visible_members(inspection: Inspection) -> list[tuple[str, Any]]:
                 continue
             seen.add(id(member))
 
-            module = sys.modules.get(member.__module__) if isinstance(member, type) else member
-            file = vars(module).get("__file__", "<frozen>") if module else ""
-            if module is sys.modules["__main__"] or not is_library(file or ""):
+            if _is_users(member):
                 pending.append(vars(member))
                 pending.append(vars(member).get("_member_map_", {}))
     return members

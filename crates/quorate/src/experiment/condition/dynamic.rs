@@ -17,6 +17,7 @@ use std::cmp::Ordering;
 
 use quorate_kernel::{Node, Process, Term, Value};
 
+use super::leaves;
 use super::literal::{Literal, Syntax, find_variant, in_field_order};
 use super::typed::{Vocabulary, read_bool};
 use crate::script::read_id;
@@ -127,41 +128,49 @@ pub(super) fn named_words(literal: &Literal, words: &Vocabulary) -> Vec<String> 
     }
 }
 
-/// Returns whether `content` is what `literal` stands for.
-pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
-    match equals_as_written(literal, content, words) {
-        Match::No if resembles(literal, content, words) => Match::Unclear,
-        result => result,
-    }
-}
-
-/// Returns true if a literal has the data of `content` in another form: in other capitals, in other
-/// brackets, or as the word that a tuple begins with.
-fn resembles(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
-    let is_same_text = |term: &Term| match (&literal.syntax, term) {
-        (Syntax::Bare, Term::Text(text)) if number(literal.source).is_none() => {
-            text.eq_ignore_ascii_case(literal.source)
-        }
-        (Syntax::Quoted(quoted), Term::Text(text)) => text.eq_ignore_ascii_case(quoted),
-        _ => false,
+/// Returns true if a literal that differs from `content` may be meant for it all the same. One that
+/// Python could read means what it means there. But a word without quotes is a guess at the data,
+/// and so may be the capitals and the brackets around it.
+pub(super) fn may_mean(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
+    let is_guess = |word: &str| {
+        let is_process = read_id(word).is_ok();
+        is_process || number(word).is_none() && word != "None" && words.named_value(word).is_none()
     };
-
-    match (&literal.syntax, content) {
-        (Syntax::Bare | Syntax::Quoted(_), Term::Tuple(terms) | Term::List(terms)) => {
-            terms.first().is_some_and(is_same_text)
-        }
-        (Syntax::Tuple(items) | Syntax::Set(items), Term::List(terms))
-        | (Syntax::List(items) | Syntax::Set(items), Term::Tuple(terms))
-        | (Syntax::Tuple(items) | Syntax::List(items), Term::Set(terms)) => {
-            same_members(items, terms, |item, term| part_equals(item, term, words)) != Match::No
-        }
-        _ => is_same_text(content),
-    }
+    leaves::unquoted(literal).any(is_guess) && resembles(literal, content, words)
 }
 
-/// Does what [`equals`] does, without regard to other forms. `.min(Match::Unclear)` turns a "yes"
+/// Returns true if a literal has the data of `content`, at least in other capitals, in other
+/// brackets, or as the word that the data begins with.
+fn resembles(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
+    let is_equal = |literal: &Literal, term: &Term| equals(literal, term, words) != Match::No;
+    let like = |literal: &Literal, term: &Term| Match::from(resembles(literal, term, words));
+    let are_parts_alike = match (&literal.syntax, content) {
+        (Syntax::Tuple(items), Term::Tuple(terms)) | (Syntax::List(items), Term::List(terms)) => {
+            let pairs = items.iter().zip(terms).map(|(item, term)| like(item, term));
+            all(pairs).min((items.len() == terms.len()).into())
+        }
+        (Syntax::Set(items), Term::Set(terms) | Term::List(terms) | Term::Tuple(terms))
+        | (Syntax::Tuple(items) | Syntax::List(items), Term::Set(terms)) => {
+            same_members(items, terms, like)
+        }
+        (Syntax::Map(items), Term::Map(entries)) => same_members(items, entries, |item, entry| {
+            like(&item.0, &entry.0).min(like(&item.1, &entry.1))
+        }),
+        (Syntax::Call(name, _), Term::Node(object)) if name.eq_ignore_ascii_case(object.name) => {
+            (*name != object.name || is_equal(literal, content)).into()
+        }
+        _ => {
+            return is_equal(literal, content)
+                || leaves::begins_with(content, literal)
+                || leaves::are_alike(literal, content, is_equal);
+        }
+    };
+    are_parts_alike == Match::Yes
+}
+
+/// Returns whether `content` is what `literal` stands for. `.min(Match::Unclear)` turns a "yes"
 /// into "unclear", and `.max(Match::Unclear)` does so with a "no".
-fn equals_as_written(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
+pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
     let equal = |literal: &Literal, content: &Term| part_equals(literal, content, words);
     match (&literal.syntax, content) {
         // An instant has no number in a search, although a run shows it with one.
@@ -267,9 +276,9 @@ fn part_equals(literal: &Literal, content: &Term, words: &Vocabulary) -> Match {
         _ => None,
     };
 
-    // A constant may also stand for `None` or a tuple.
+    // A constant may stand for any data. The name of a member of an `Enum` is known, though.
     let may_be_constant = matches!(literal.syntax, Syntax::Bare)
-        && matches!(content, Term::None | Term::Tuple(_))
+        && !matches!(content, Term::Node(node) if !node.members.is_empty())
         && words.is_constant(literal.source.rsplit('.').next().unwrap_or(literal.source));
 
     let result = equals(literal, content, words);

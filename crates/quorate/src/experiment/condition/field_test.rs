@@ -210,7 +210,13 @@ impl FieldTest {
             (Test::IsVariant(name), part) => {
                 matches!(part, Term::Node(node) if node.name == *name).into()
             }
-            (Test::EqualsDynamic(literal), part) => dynamic::equals(literal, part, words),
+            // After `!=` a "no" gives a run, which shows the data. Only here could it give a proof.
+            (Test::EqualsDynamic(literal), part) => match dynamic::equals(literal, part, words) {
+                Match::No if !self.is_negated && dynamic::may_mean(literal, part, words) => {
+                    Match::Unclear
+                }
+                result => result,
+            },
             (Test::Compares(..), Term::None | Term::Value(Value::BOTTOM)) => Match::No,
             // Values with other names than their numbers have no evident order.
             (Test::Compares(..), Term::Value(_)) if !words.are_values_numbers() => Match::Unclear,

@@ -17,6 +17,7 @@
 
 mod dynamic;
 mod field_test;
+mod leaves;
 mod literal;
 mod typed;
 
