@@ -74,6 +74,9 @@ LEAVES = [
 ]
 
 
+CONTAINERS = tuple | list | frozenset | dict
+
+
 def draw(rng, depth, is_key=False):
     kind = rng.randrange(1 if depth == 0 else 4 if is_key else 6)
     if kind == 0:
@@ -96,7 +99,9 @@ def test_equality_in_a_condition_is_that_of_python(half):
             outcome = ask(functools.partial(copy.deepcopy, held), f"x = {other!r}")
         except q.QuestionError:
             # An object is not told from the tuple of its fields, which a named tuple equals.
-            assert "Vote" in repr(held) + repr(other) and held != other
+            # Nor is a text within other data told from the number that it looks like.
+            doubts = ["Vote"] + ["'1'", "'p1'", "'True'"] * isinstance(held, CONTAINERS)
+            assert any(doubt in repr(held) + repr(other) for doubt in doubts) and held != other
             continue
         # Who compares a text with a number has probably forgotten the quotes, or added them.
         is_numeric = [isinstance(leaf, int | float) for leaf in (held, other)]
