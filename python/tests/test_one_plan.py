@@ -921,6 +921,8 @@ class Task: pass
 
 class Future: pass
 
+Votes.Work = Task
+
 class Entry:
     def __init__(self, term, command):
         self.term, self.command = term, command
@@ -1015,6 +1017,8 @@ class Node(q.Protocol, n=1, f=0):
         ("'idle'", "Flagged and 'done'", "x = done", "violated"),
         ("None", "'COMMIT' and (q.COMMIT, 2)", "x = (COMMIT, 2)", "inconclusive"),
         ("None", "Votes.Ok()", "x = Commits.Ok", "inconclusive"),
+        ("None", "Task()", "x = Votes.Work", "violated"),
+        ("None", "'db.example'", "x = db.example", "violated"),
         ("None", "'committed' and {1: Step.committed}", "x = {1: committed}", "inconclusive"),
         ("None", "'NIL' and (1, NIL)", "x = (1, NIL)", "inconclusive"),
         ("'idle'", "Decision.STOP.name", "x = stop", "inconclusive"),
@@ -1051,6 +1055,23 @@ def test_an_object_differs_from_an_operand_only_evidently(first, later, conditio
     text = CHANGER.replace("{}", first, 1).replace("= {}", f"= {later}")
     cls = load(str(write(text)), None)
     assert q.check(cls, values=["commit", "abort"], require=f"never {condition}").outcome == outcome
+
+
+@pytest.mark.parametrize(
+    ("condition", "why"),
+    [
+        ("x = Node.Ok", 'Node has no member "Ok"'),
+        ("x != Node.Ok", 'Node has no member "Ok"'),
+        ("x = Votes.Leader", 'Votes has no member "Leader", but only Ok, Work'),
+        ("x = [Vote.STOP]", 'Vote has no member "STOP", but only NO, YES'),
+        ("x = Nonsense.Ok", "the code has no Nonsense"),
+        ("x = Votes.Vote.YES", 'Votes has no member "Vote"'),
+    ],
+)
+def test_a_path_through_a_class_must_exist(condition, why, write):
+    text = CHANGER.replace("{}", "None", 1).replace("= {}", "= Vote.YES and Votes.Ok()")
+    with pytest.raises(q.QuestionError, match=why):
+        q.check(load(str(write(text)), None), require=f"never {condition}")
 
 
 def test_a_keyword_as_an_operand_hides_no_field_of_replayed_code():

@@ -68,16 +68,20 @@ class Meaning(NamedTuple):
     doubtful: list[str]
     parameters: tuple[str, ...] | None
     is_constant: bool
+    members: list[str] | None
 
 
 def meaning_of(inspection: Inspection, word: str) -> Meaning:
-    """Returns the classes and the constants that are called `word`."""
+    """Returns the classes and the constants that a word, or a path like `Votes.Ok`, stands for."""
     members = _visible_members(inspection)
     visible = {id(member): member for _, member in members if isinstance(member, type)}
 
-    # Libraries have classes of many names, such as `Task`. The handlers' own is the one meant.
-    named = [cls for cls in _with_subclasses([object]) if _name_of(cls) == word]
-    named = [cls for cls in named if id(cls) in visible] or named
+    first, *others_of_path = word.split(".")
+    things = _things_called(first, members)
+    for name in others_of_path:
+        things = [own[name] for own in map(_members_of, things) if name in own]
+
+    named = list({id(thing): thing for thing in things if issubclass(type(thing), type)}.values())
     derived = _with_subclasses(named)
     names = set(map(_name_of, derived))
 
@@ -98,7 +102,45 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
 
     values = [member._value_ if isinstance(member, enum.Enum) else member for member in constants]
     is_constant = any(_is_other_data(value, word) for value in values)
-    return Meaning(sorted(names), sorted(doubtful), parameters, is_constant)
+    following = sorted({name for thing in things for name in _members_of(thing)})
+    return Meaning(
+        sorted(names), sorted(doubtful), parameters, is_constant, following if things else None
+    )
+
+
+def _things_called(word: str, members: list[tuple[str, Any]]) -> list[Any]:
+    """Returns the visible `members`, the classes and the user's module of that name."""
+    things = [member for name, member in members if name == word]
+
+    # Libraries have classes of many names, such as `Task`. The handlers' own is the one meant.
+    classes = [cls for cls in _with_subclasses([object]) if _name_of(cls) == word]
+    visible = {id(member) for _, member in members}
+    things += [cls for cls in classes if id(cls) in visible] or classes
+
+    module = sys.modules.get(word)
+    if isinstance(module, types.ModuleType) and _is_users(module):
+        things.append(module)
+    return things
+
+
+def _members_of(thing: object) -> dict[str, Any]:
+    """Returns the public data and classes that can follow a thing after a dot."""
+    kind = type(thing)
+    if issubclass(kind, enum.EnumMeta):
+        return dict(inspect.getattr_static(thing, "_member_map_"))
+
+    members: dict[str, Any] = {}
+    for owner in reversed(vars(type)["__mro__"].__get__(thing if issubclass(kind, type) else kind)):
+        members.update(vars(type)["__dict__"].__get__(owner))
+    if not issubclass(kind, type):
+        with contextlib.suppress(AttributeError):
+            members.update(object.__getattribute__(thing, "__dict__"))
+
+    return {
+        name: member
+        for name, member in members.items()
+        if not name.startswith("_") and type(member) is not types.FunctionType
+    }
 
 
 def _is_first_value(cls: type, name: str) -> bool:

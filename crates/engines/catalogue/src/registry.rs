@@ -94,10 +94,11 @@ impl std::fmt::Debug for OwnBounds {
     }
 }
 
-/// What a word stands for in the code of a protocol without declared types.
+/// What a word, or a path such as `Votes.Ok`, stands for in the code of a protocol without declared
+/// types.
 #[derive(Clone, Debug)]
 pub struct WordMeaning {
-    /// The word if there is such a class, and the names of all classes derived from one.
+    /// The names of the classes that it stands for, and of all classes derived from one.
     pub derived: Vec<String>,
     /// The names of classes whose objects may or may not be instances of such a class.
     pub doubtful: Vec<String>,
@@ -106,6 +107,8 @@ pub struct WordMeaning {
     /// Whether it names a constant or a member of an `Enum` that stands for a number or another
     /// text.
     pub is_constant: bool,
+    /// The names that can follow it after a dot, if it stands for anything.
+    pub members: Option<Vec<String>>,
 }
 
 /// A function that finds what a word stands for.

@@ -189,7 +189,8 @@ pub(super) fn settings(
     let mut sampled = combinations(asked, SAMPLED_SETTINGS_MAX);
     sampled.retain(|other| searched.iter().all(|known| known.subject.set != other.subject.set));
 
-    // The prover for ballots gives a process any number of inputs, so its result would be the same.
+    // The prover for ballots gives a process any number of inputs, so more of them would bring
+    // neither another theorem nor a missing one.
     let has_no_proof = asked.task == Task::AllSizes && !ledger.has_theorem();
     if asked.code.anonymous.is_some() && (has_no_proof || is_all_by_theorem(asked, ledger)) {
         let given = &asked.question.subject.set;

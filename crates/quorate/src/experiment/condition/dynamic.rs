@@ -17,6 +17,7 @@ use std::cmp::Ordering;
 
 use quorate_kernel::{Node, Process, Term, Value};
 
+use super::field_test::unknown;
 use super::leaves;
 use super::literal::{Literal, Syntax, find_variant, in_field_order};
 use super::typed::{Vocabulary, read_bool};
@@ -71,8 +72,8 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
         Syntax::Bare if read_id(source).is_ok_and(|id| id >= words.n) => {
             Err(format!("there is no process {source}, but only p0 to p{}", words.n - 1))
         }
-        Syntax::Bare if is_words || source == "-" => Ok(()),
         Syntax::Bare if number(source).is_some() || words.named_value(source).is_some() => Ok(()),
+        Syntax::Bare if is_words || source == "-" => check_path(source, words),
         Syntax::Tuple(items) | Syntax::List(items) | Syntax::Set(items) => {
             items.iter().try_for_each(|item| check(item, words))
         }
@@ -91,6 +92,29 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
                 quotes"
         )),
     }
+}
+
+/// Refuses a path through a class, such as `Votes.Ok`, unless each name is a member of what precedes
+/// it. Other words with dots may be a text.
+fn check_path(path: &str, words: &Vocabulary) -> Result<(), String> {
+    if path.contains([' ', '-']) || !path.split('.').any(|word| words.is_class(word)) {
+        return Ok(());
+    }
+
+    for (dot, _) in path.match_indices('.') {
+        let owner = &path[..dot];
+        let name = path[dot + 1..].split('.').next().unwrap_or_default();
+        let Some(members) = words.members(owner) else {
+            return Err(format!("the code has no {owner}. If {path} is a text, put it in quotes"));
+        };
+
+        // A run shows a member of an `Enum` in other capitals.
+        let members = Vec::from_iter(members.iter().map(String::as_str));
+        if find_variant(name, &members).is_none() {
+            return Err(unknown(&format!("{owner} has no member"), name, members.into_iter()));
+        }
+    }
+    Ok(())
 }
 
 /// Returns the words of a literal that are neither numbers, processes, values nor Python's own.
@@ -381,17 +405,16 @@ fn object_equals(word: &str, object: &Node, words: &Vocabulary) -> Match {
         return if is_record { Match::No } else { Match::Unclear };
     }
 
-    let class = word.rsplit('.').next().unwrap_or(word);
-    if words.is_doubtful(object.name, class) {
+    if words.is_doubtful(object.name, word) {
         return Match::Unclear;
     }
-    if words.is_subclass(object.name, class) {
+    if words.is_subclass(object.name, word) {
         return Match::Yes;
     }
 
     // Any other word may be the name of a constant, which often has that name as a text too.
     let has_word = fields.any(|(_, field)| field.any(&|term| *term == Term::Text(word.into())));
-    let may_be_constant = !words.is_class(class) && (class != word || has_word);
+    let may_be_constant = !words.is_class(word) && (word.contains('.') || has_word);
     if may_be_constant { Match::Unclear } else { Match::No }
 }
 
@@ -530,7 +553,7 @@ fn has_form_of_object(literal: &Literal, object: &Node, words: &Vocabulary) -> b
     let word = literal.source;
     match literal.syntax {
         Syntax::Call(..) | Syntax::Tuple(_) => true,
-        Syntax::Bare => word == "none" || words.is_class(word.rsplit('.').next().unwrap_or(word)),
+        Syntax::Bare => word == "none" || words.is_class(word),
         Syntax::Quoted(_) | Syntax::List(_) | Syntax::Set(_) | Syntax::Map(_) => false,
     }
 }

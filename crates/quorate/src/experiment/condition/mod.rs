@@ -125,8 +125,14 @@ impl Condition {
         let name: &'static str = name.to_owned().leak();
         let mut words = Vocabulary { n, values: values.to_vec(), meanings: BTreeMap::new() };
         if let Some(WordLookup(meaning_of)) = &protocol.meanings {
-            let named = name.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
-            let named = BTreeSet::from_iter(named.filter(|word| !word.is_empty()));
+            let mut named = BTreeSet::new();
+            for path in
+                name.split(|letter: char| !letter.is_alphanumeric() && !"_.".contains(letter))
+            {
+                named.insert(path);
+                named.extend(path.split('.'));
+                named.extend(path.match_indices('.').map(|(dot, _)| &path[..dot]));
+            }
             words.meanings.extend(named.into_iter().map(|word| (word.into(), meaning_of(word))));
         }
 

@@ -24,7 +24,7 @@ pub(super) struct Vocabulary {
     pub(super) n: u16,
     /// The name of each value.
     pub(super) values: Vec<String>,
-    /// For each word of a condition, what it stands for in the code.
+    /// For each word and each path of a condition, what it stands for in the code.
     pub(super) meanings: BTreeMap<String, WordMeaning>,
 }
 
@@ -37,6 +37,11 @@ impl Vocabulary {
     /// Returns true if a word is the name of a constant that stands for other data.
     pub(super) fn is_constant(&self, word: &str) -> bool {
         self.meanings.get(word).is_some_and(|meaning| meaning.is_constant)
+    }
+
+    /// Returns the names that can follow a word or a path after a dot, if it stands for anything.
+    pub(super) fn members(&self, path: &str) -> Option<&[String]> {
+        self.meanings.get(path)?.members.as_deref()
     }
 
     /// Returns true if the name of a class does not tell whether its objects are of the class
