@@ -906,8 +906,12 @@ class Quorum:
 class Votes:
     class Ok: pass
 
+    Phase = enum.Enum("Phase", "OPEN SHUT")
+
 class Commits:
     class Ok(Quorum): pass
+
+    Phase = enum.Enum("Phase", "OPEN DONE")
 
 class Flagged:
     done = False
@@ -934,6 +938,8 @@ class Renamed:
 class Slot(NamedTuple):
     term: int
     command: int
+
+Place = Slot
 
 class Pair(tuple, enum.Enum):
     FIRST = (1, 2)
@@ -1018,6 +1024,15 @@ class Node(q.Protocol, n=1, f=0):
         ("None", "'COMMIT' and (q.COMMIT, 2)", "x = (COMMIT, 2)", "inconclusive"),
         ("None", "Votes.Ok()", "x = Commits.Ok", "inconclusive"),
         ("None", "Task()", "x = Votes.Work", "violated"),
+        ("None", "Place(3, 1)", "x = Place(3, 1)", "inconclusive"),
+        ("None", "[Place(3, 1)]", "x = [Place(term=3, command=1)]", "inconclusive"),
+        ("None", "Place(3, 1)", "x = Place(3, 2)", "proved"),
+        ("None", "'Commit' and Slot(3, 1)", "x = Commit(1)", "inconclusive"),
+        ("None", "Slot(3, frozenset([self.me]))", "x = Slot(3, [p0])", "inconclusive"),
+        ("None", "Task and Slot(3, 'task')", "x = Slot(3, Task)", "inconclusive"),
+        ("Votes.Phase.OPEN", "Commits.Phase.OPEN", "x != Votes.Phase.OPEN", "inconclusive"),
+        ("Votes.Phase.OPEN", "Votes.Phase.SHUT", "x = Votes.Phase.SHUT", "violated"),
+        ("None", "value", "x = 2", "inconclusive"),
         ("None", "'db.example'", "x = db.example", "violated"),
         ("None", "'committed' and {1: Step.committed}", "x = {1: committed}", "inconclusive"),
         ("None", "'NIL' and (1, NIL)", "x = (1, NIL)", "inconclusive"),
@@ -1062,16 +1077,37 @@ def test_an_object_differs_from_an_operand_only_evidently(first, later, conditio
     [
         ("x = Node.Ok", 'Node has no member "Ok"'),
         ("x != Node.Ok", 'Node has no member "Ok"'),
-        ("x = Votes.Leader", 'Votes has no member "Leader", but only Ok, Work'),
+        ("x = Votes.Leader", 'Votes has no member "Leader", but only Ok, Phase, Work'),
         ("x = [Vote.STOP]", 'Vote has no member "STOP", but only NO, YES'),
+        ("x = Slot(trm=1, command=2)", 'Slot has no field "trm", but only term, command'),
+        ("x = Slot(1, 2, 3)", "Slot has 3 arguments here, but fewer fields"),
         ("x = Nonsense.Ok", "the code has no Nonsense"),
         ("x = Votes.Vote.YES", 'Votes has no member "Vote"'),
     ],
 )
-def test_a_path_through_a_class_must_exist(condition, why, write):
+def test_a_member_or_a_field_of_a_class_must_exist(condition, why, write):
     text = CHANGER.replace("{}", "None", 1).replace("= {}", "= Vote.YES and Votes.Ok()")
     with pytest.raises(q.QuestionError, match=why):
         q.check(load(str(write(text)), None), require=f"never {condition}")
+
+
+def test_a_theorem_of_nothing_is_proved_for_no_size():
+    class Big(q.ThresholdRounds):
+        faults, bound = "crash", "n > f"
+
+        def start(self, value):
+            self.value, self.big = value, False
+
+        def send(self, step):
+            return self.value
+
+        def receive(self, step, votes):
+            self.big = bool(votes.total() > 40)
+            if votes.is_last:
+                self.decide(self.value)
+
+    verdict = q.check(Big, all_sizes=True, require="never big = True")
+    assert str(verdict).startswith("inconclusive: no proof for all sizes can cover never big")
 
 
 def test_a_keyword_as_an_operand_hides_no_field_of_replayed_code():

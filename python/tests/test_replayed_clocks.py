@@ -4,7 +4,7 @@ import asyncio
 import time
 
 import pytest
-from conftest import quorate
+from conftest import quorate, sized
 
 import quorate as q
 
@@ -55,7 +55,7 @@ class SetBack(q.Protocol, n=1, f=0, restarts=True):
 
 @pytest.mark.parametrize("design", [Paused, SetBack])
 def test_a_pause_or_a_jump_leaves_no_proof_and_no_contrary_assumption(design):
-    verdict = q.check(design, budget="500ms")
+    verdict = q.check(design, **sized(short={"guided": 5}, full={}))
     assert verdict.outcome != "proved" and "Only random runs" in str(verdict)
     assert "never set back" not in str(verdict) and DISTINCT not in verdict.assumes
 

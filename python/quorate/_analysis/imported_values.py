@@ -128,17 +128,20 @@ class Imports:
             for cls in classes[str(variables.get("__name__"))]:
                 namespaces.append((f"{cls.__qualname__}.", vars(cls)))
 
+            is_used = id(variables) in self._used
             names = set()
             for prefix, namespace in namespaces:
                 for name, value in list(namespace.items()):
-                    if (name, id(value)) in reached:
+                    # If `import asyncio` counted, most files of a project would have to be parsed.
+                    is_import = not is_used and type(value) is types.ModuleType
+                    if (name, id(value)) in reached and not is_import:
                         names.add(prefix + name)
             if not names:
                 continue
 
             # Any other module, such as the script that asks for the check, has only imported them.
             file = _file_of(variables)
-            if file and id(variables) in self._used:
+            if file and is_used:
                 self._sources.require_module(variables, file)
             drawn += [draw for name, draw in self._draws(variables).items() if name in names]
         return drawn

@@ -69,6 +69,8 @@ class Meaning(NamedTuple):
     parameters: tuple[str, ...] | None
     is_constant: bool
     members: list[str] | None
+    fields: list[str] | None
+    has_twin: bool
 
 
 def meaning_of(inspection: Inspection, word: str) -> Meaning:
@@ -104,8 +106,30 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
     is_constant = any(_is_other_data(value, word) for value in values)
     following = sorted({name for thing in things for name in _members_of(thing)})
     return Meaning(
-        sorted(names), sorted(doubtful), parameters, is_constant, following if things else None
+        derived=sorted(names),
+        doubtful=sorted(doubtful),
+        parameters=parameters,
+        is_constant=is_constant,
+        members=following if things else None,
+        fields=_fields_of(named[0]) if len(named) == 1 else None,
+        has_twin=any(_are_twins(cls, other) for cls in named for other in visible.values()),
     )
+
+
+def _fields_of(cls: type) -> list[str] | None:
+    """Returns the fields of a dataclass or of a named tuple."""
+    fields = inspect.getattr_static(cls, "__dataclass_fields__", None)
+    if issubclass(cls, tuple):
+        fields = inspect.getattr_static(cls, "_fields", None)
+    return list(map(str, fields)) if isinstance(fields, dict | tuple) else None
+
+
+def _are_twins(one: type, other: type) -> bool:
+    """Returns true for two classes of `Enum` whose members look the same in a state."""
+    if one is other or _name_of(one) != _name_of(other):
+        return False
+    are_enums = all(issubclass(type(cls), enum.EnumMeta) for cls in (one, other))
+    return are_enums and _members_of(one).keys() == _members_of(other).keys()
 
 
 def _things_called(word: str, members: list[tuple[str, Any]]) -> list[Any]:

@@ -109,6 +109,10 @@ pub struct WordMeaning {
     pub is_constant: bool,
     /// The names that can follow it after a dot, if it stands for anything.
     pub members: Option<Vec<String>>,
+    /// The fields of its class, if that is one dataclass or one named tuple.
+    pub fields: Option<Vec<String>>,
+    /// Whether it is an `Enum`, and another one has the same name and the same members.
+    pub has_twin: bool,
 }
 
 /// A function that finds what a word stands for.

@@ -339,7 +339,9 @@ impl Report {
                 return ": the budget is spent".into();
             }
             let mut names = self.requirements.iter().map(|judgment| judgment.required.name);
-            if names.all(|name| proof.uncovered.contains(&name)) {
+            if names.all(|name| proof.uncovered.contains(&name) || is_no_panic(name))
+                && !proof.uncovered.is_empty()
+            {
                 let uncovered = proof.uncovered.join(", ");
                 return format!(": no proof for all sizes can cover {uncovered}");
             }

@@ -85,6 +85,7 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
             Ok(())
         }
         Syntax::Call(name, fields) if !CONVERSIONS.contains(name) && !name.contains('.') => {
+            check_arguments(name, fields, words)?;
             fields.iter().try_for_each(|(_, field)| check(field, words))
         }
         Syntax::Bare | Syntax::Call(..) => Err(format!(
@@ -92,6 +93,28 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
                 quotes"
         )),
     }
+}
+
+/// Refuses an argument for which a dataclass or a named tuple has no field.
+fn check_arguments(
+    class: &str,
+    given: &[(&str, Literal)],
+    words: &Vocabulary,
+) -> Result<(), String> {
+    let Some(fields) = words.meanings.get(class).and_then(|meaning| meaning.fields.as_ref()) else {
+        return Ok(());
+    };
+
+    for (keyword, _) in given.iter().filter(|(keyword, _)| !keyword.is_empty()) {
+        if !fields.iter().any(|field| field == keyword) {
+            let known = fields.iter().map(String::as_str);
+            return Err(unknown(&format!("{class} has no field"), keyword, known));
+        }
+    }
+    if given.len() > fields.len() {
+        return Err(format!("{class} has {} arguments here, but fewer fields", given.len()));
+    }
+    Ok(())
 }
 
 /// Refuses a path through a class, such as `Votes.Ok`, unless each name is a member of what precedes
@@ -180,8 +203,10 @@ fn resembles(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
         (Syntax::Map(items), Term::Map(entries)) => same_members(items, entries, |item, entry| {
             like(&item.0, &entry.0).min(like(&item.1, &entry.1))
         }),
-        (Syntax::Call(name, _), Term::Node(object)) if name.eq_ignore_ascii_case(object.name) => {
-            (*name != object.name || is_equal(literal, content)).into()
+        (Syntax::Call(name, given), Term::Node(object))
+            if name.eq_ignore_ascii_case(object.name) || words.is_subclass(object.name, name) =>
+        {
+            (fields_equal((name, given), object, words, like) != Match::No).into()
         }
         _ => {
             return is_equal(literal, content)
@@ -248,14 +273,11 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
             _ => Match::No,
         },
         (Syntax::Call(name, given), Term::Node(node)) if *name == node.name => {
-            let (names, terms): (Vec<_>, Vec<_>) =
-                node.fields.iter().map(|(name, term)| (*name, term)).unzip();
-            let Some(given) = arguments_by_field(name, given, &names, words) else {
-                return Match::Unclear;
-            };
-            let result = all(given.into_iter().zip(terms).map(|(field, term)| equal(field, term)));
-            // Two fractions or two deques can be equal although their parts differ.
-            if names.contains(&"") { result.max(Match::Unclear) } else { result }
+            fields_equal((name, given), node, words, equal)
+        }
+        // The code may have the class under another name, or compare a subclass as its base.
+        (Syntax::Call(name, given), Term::Node(node)) if words.is_subclass(node.name, name) => {
+            fields_equal((name, given), node, words, equal).min(Match::Unclear)
         }
         // `Role(2)` is a member of an `Enum`, and such a member may equal any data.
         (_, Term::Node(node)) if !node.members.is_empty() => Match::Unclear,
@@ -287,6 +309,24 @@ pub(super) fn equals(literal: &Literal, content: &Term, words: &Vocabulary) -> M
         }
         _ => Match::No,
     }
+}
+
+/// Returns whether each field of an object is what its argument in the call of a class stands for.
+fn fields_equal(
+    (class, given): (&str, &[(&str, Literal)]),
+    object: &Node,
+    words: &Vocabulary,
+    equal: impl Fn(&Literal, &Term) -> Match,
+) -> Match {
+    let (names, terms): (Vec<_>, Vec<_>) =
+        object.fields.iter().map(|(name, term)| (*name, term)).unzip();
+    let Some(given) = arguments_by_field(class, given, &names, words) else {
+        return Match::Unclear;
+    };
+
+    let result = all(given.into_iter().zip(terms).map(|(field, term)| equal(field, term)));
+    // Two fractions or two deques can be equal although their parts differ.
+    if names.contains(&"") { result.max(Match::Unclear) } else { result }
 }
 
 /// Does what [`equals`] does, for a part of an operand. [`has_form_of`] sees only the whole, so a
@@ -368,7 +408,7 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
         }
         Term::Text(text) if is_path && **text != *word => Match::Unclear,
         Term::Node(Node { name, members: members @ [_, ..], .. }) => {
-            member_equals(word, name, members)
+            member_equals(word, name, members, words)
         }
         Term::Node(object) => object_equals(word, object, words),
         // A `Counter` and a `TypedDict` are kept as plain dicts.
@@ -532,6 +572,13 @@ pub(super) fn has_form_of(literal: &Literal, content: &Term, words: &Vocabulary)
         // No text equals a number, although "200" and 200 look alike.
         (Syntax::Quoted(_), _) => matches!(content, Term::Text(_) | Term::Value(_)),
         (Syntax::Bare, Term::Text(_)) => number(literal.source).is_none(),
+        // A value has a name, and no number beyond the last value.
+        (Syntax::Bare, Term::Value(_))
+            if words.named_value(literal.source).is_none()
+                && literal.source.parse().is_ok_and(|index: usize| index >= words.values.len()) =>
+        {
+            false
+        }
         (Syntax::Bare, _) => {
             let source = literal.source;
             number(source).is_some() || words.named_value(source).is_some() || source.contains('.')
@@ -552,19 +599,29 @@ fn has_form_of_object(literal: &Literal, object: &Node, words: &Vocabulary) -> b
 
     let word = literal.source;
     match literal.syntax {
-        Syntax::Call(..) | Syntax::Tuple(_) => true,
+        Syntax::Call(class, _) => class == object.name || words.is_class(class),
+        Syntax::Tuple(_) => true,
         Syntax::Bare => word == "none" || words.is_class(word),
         Syntax::Quoted(_) | Syntax::List(_) | Syntax::Set(_) | Syntax::Map(_) => false,
     }
 }
 
 /// Returns whether `word`, such as `LEADER` or `Role.LEADER`, names the member `held` of an `Enum`.
-fn member_equals(word: &str, held: &str, members: &[&'static str]) -> Match {
+fn member_equals(word: &str, held: &str, members: &[&'static str], words: &Vocabulary) -> Match {
     let (class, names) = enum_of(members);
     let (given_class, member) = word.rsplit_once('.').unwrap_or((class, word));
     // Another class may be an alias, or an `IntEnum` whose member has the same number.
     if given_class.rsplit('.').next() != Some(class) {
         return Match::Unclear;
+    }
+
+    // Of two classes with one name, only the members show which one a state has.
+    if word.contains('.') && words.is_doubtful(class, given_class) {
+        let is_held = |name: &String| names.contains(&name.as_str());
+        let given = words.members(given_class).unwrap_or_default();
+        if given.len() != names.len() || !given.iter().all(is_held) || words.has_twin(given_class) {
+            return Match::Unclear;
+        }
     }
     find_variant(member, &names).map_or(Match::Unclear, |index| (names[index] == held).into())
 }

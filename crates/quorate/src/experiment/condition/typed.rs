@@ -44,6 +44,11 @@ impl Vocabulary {
         self.meanings.get(path)?.members.as_deref()
     }
 
+    /// Returns true if another `Enum` has the name and the members of the one at a path.
+    pub(super) fn has_twin(&self, path: &str) -> bool {
+        self.meanings.get(path).is_some_and(|meaning| meaning.has_twin)
+    }
+
     /// Returns true if the name of a class does not tell whether its objects are of the class
     /// `base`.
     pub(super) fn is_doubtful(&self, class: &str, base: &str) -> bool {

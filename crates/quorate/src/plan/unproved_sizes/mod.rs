@@ -8,6 +8,7 @@ mod ballots;
 mod thresholds;
 
 use quorate_kernel::Group;
+use quorate_kernel::any::is_no_panic;
 use quorate_threshold::theorem::Sizes;
 use quorate_trace::Outcome;
 
@@ -113,6 +114,11 @@ impl Smallest {
     fn add_to(self, theorem: &mut Evidence) {
         let Self { violations, open, proved } = self;
         let summary = theorem.statistics.all_sizes.as_mut().expect("a theorem has a summary");
+
+        // That no handler fails is no theorem by itself, at any size.
+        let mut names = theorem.findings.iter().map(|(required, _)| required.name);
+        let is_empty = names.all(|name| is_no_panic(name) || summary.uncovered.contains(&name));
+        let proved = proved.filter(|_| !is_empty || summary.uncovered.is_empty());
         summary.proved = proved;
 
         // A violation is known to be the smallest only if no size before it is open.
