@@ -109,5 +109,5 @@ pub(crate) fn anonymous_code(session: Arc<Session>, make: Py<PyAny>, own: &str) 
             own_requirements: own.clone(),
         }))
     };
-    AnonymousCode { machine: Arc::new(machine), own_requirements }
+    AnonymousCode { machine: Arc::new(machine), own_requirements, are_standard: false }
 }

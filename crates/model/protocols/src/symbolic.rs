@@ -18,6 +18,7 @@ use crate::consensus::phase_king::PhaseKing;
 use crate::consensus::phase_king_3f::PhaseKing3f;
 use crate::consensus::turpin_coan::TurpinCoan;
 use crate::consensus::wait_for_all::WaitForAll;
+use crate::log::raft_core::MinimalRaft;
 use crate::log::simplex;
 use crate::multicast::bracha::BrachaBroadcast;
 use crate::multicast::reliable::ReliableMulticast;
@@ -62,7 +63,11 @@ pub fn symbolic_code(name: &str) -> Option<SymbolicCode> {
 
 /// Returns the handlers of the built-in protocol `name`, if they are anonymous.
 pub fn anonymous_code(name: &str) -> Option<AnonymousCode> {
-    (name == "paxos").then(AnonymousCode::of::<Paxos>)
+    match name {
+        "paxos" => Some(AnonymousCode::of::<Paxos>()),
+        "raft-core" => Some(AnonymousCode::of::<MinimalRaft>()),
+        _ => None,
+    }
 }
 
 fn quorums(

@@ -388,8 +388,9 @@ fn own_requirements(experiment: &Experiment) -> &[String] {
 
 /// Returns true if the method can prove a requirement. One of a user may have any name.
 fn is_covered(experiment: &Experiment, required: &Required) -> bool {
-    if required.is_own && own_requirements(experiment).iter().any(|name| name == required.name) {
-        return true;
+    let are_standard = experiment.code.anonymous.as_ref().is_some_and(|code| code.are_standard);
+    if own_requirements(experiment).iter().any(|name| name == required.name) {
+        return required.is_own != are_standard;
     }
     if required.name == TERMINATION && !covers_termination(experiment) {
         return false;

@@ -130,6 +130,10 @@ fn answer(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         // The states of a library seldom recur, so no search of all runs gets past an election.
         _ if is_library => only_guided(scheduler, asked),
         Task::AllSizes => sizes::check(scheduler, asked, answer, check_group),
+        Task::Check | Task::AllBallots if theorem::comes_last(asked) => {
+            check_group(scheduler, asked)?;
+            theorem::prove_if_open(scheduler, asked)
+        }
         Task::Check | Task::AllBallots | Task::Bivalence(_) | Task::Probabilities(_) => {
             theorem::prove(scheduler, asked)?;
             check_group(scheduler, asked)

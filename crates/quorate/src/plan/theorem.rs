@@ -9,7 +9,8 @@
 
 use quorate_catalogue::coverage::Covered;
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Group, Inputs, Timing};
+use quorate_kernel::{Group, Inputs, Problem as _, Timing};
+use quorate_problems::ReplicatedLog;
 
 use super::bounds::{EACH, for_random_runs, narrowed};
 use super::breadth_first::briefly;
@@ -24,7 +25,7 @@ use crate::engine::{
 use crate::error::{Error, Result};
 use crate::evidence::{Evidence, Finding, Source, Stop};
 use crate::experiment::{Experiment, Required};
-use crate::judge::is_in_scope;
+use crate::judge::{is_in_scope, is_settled};
 use crate::note::Note;
 use crate::question::SEARCHED_MAX;
 use crate::scope::Limit;
@@ -46,6 +47,9 @@ const SAFE_RUN_WORK: Work = Work::seconds(0.02);
 const LONE_WORK: Work = Work::seconds(0.3);
 /// The work of the random runs.
 const SAMPLE_WORK: Work = Work::seconds(0.1);
+
+/// The largest group whose bounded search comes before a theorem about logs.
+const SMALL_GROUP_MAX: u16 = 3;
 
 /// Tries a theorem that covers a question about one group. If there is none, the ledger stays as it
 /// is.
@@ -105,6 +109,35 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     Ok(())
 }
 
+/// Returns true if the searches are cheaper than the theorem. One about logs takes seconds, in which
+/// compiled code is searched within small bounds, or shows the bug of a mutant.
+pub(super) fn comes_last(asked: &Experiment) -> bool {
+    let is_small = asked.mutant.is_some() || asked.is_bounded() && asked.group.n <= SMALL_GROUP_MAX;
+    has_log(asked) && asked.capabilities.handler_cost == 1 && is_small
+}
+
+/// Tries a theorem about logs, unless the searches have answered all that it could.
+pub(super) fn prove_if_open(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
+    let ledger = &scheduler.ledger;
+    let is_open = |required: &Required| {
+        is_about_logs(asked, required) && !is_settled(asked, &ledger.evidence, required.name)
+    };
+    if ledger.is_clean() && asked.requirements()?.required.iter().any(is_open) {
+        prove(scheduler, asked)?;
+    }
+    Ok(())
+}
+
+fn has_log(asked: &Experiment) -> bool {
+    asked.code.anonymous.is_some() && asked.descriptor.problem == <ReplicatedLog>::NAME
+}
+
+/// Returns true if a theorem about logs may have a requirement.
+fn is_about_logs(asked: &Experiment, required: &Required) -> bool {
+    let mut own = asked.code.anonymous.iter().flat_map(|code| &code.own_requirements);
+    required.name == "log-agreement" || own.any(|name| name == required.name)
+}
+
 /// A theorem that answers the question leaves no search to make. But if it has failed for another
 /// size, or for a setting that the user has listed, a counterexample is likely there. Nor does it
 /// cover what the protocol claims for other models.
@@ -156,6 +189,9 @@ fn may_have_theorem(asked: &Experiment) -> Result<bool> {
     // The provers know the requirements of the standard problems, and a few forms of invariant.
     let mut own = asked.code.anonymous.iter().flat_map(|code| &code.own_requirements);
     let required = asked.requirements()?.required;
+    if has_log(asked) {
+        return Ok(required.iter().any(|required| is_about_logs(asked, required)));
+    }
     let has_standard =
         required.iter().any(|required| !required.is_own && !is_no_panic(required.name));
     Ok(has_standard || own.any(|name| required.iter().any(|required| required.name == name)))

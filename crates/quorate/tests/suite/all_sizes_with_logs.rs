@@ -237,7 +237,7 @@ impl Step<'_> {
         self.send(Audience::Sender, "stored", &[term], &[length]);
         let commit = if self.has("commits all") { length } else { commit };
         let committed = self.handle(LogQuestion::Prefix(entries, commit))?;
-        self.effects.commits.push(Commit { chain: committed, is_decisive: false });
+        self.effects.commits.push(Commit { chain: committed, is_decisive: false, term: None });
         Ok(())
     }
 
@@ -252,7 +252,7 @@ impl Step<'_> {
             committed = log;
         }
         if self.last_term(committed)? == term || self.has("commits an earlier term") {
-            self.effects.commits.push(Commit { chain: committed, is_decisive: true });
+            self.effects.commits.push(Commit { chain: committed, is_decisive: true, term: None });
             let commit = self.handle(LogQuestion::Length(committed))?;
             self.set(COMMIT, "index", &[], &[commit]);
         }

@@ -20,6 +20,7 @@ mod global_state_invariants;
 mod library_api;
 mod own_problems;
 mod plan;
+mod raft_for_all_sizes;
 mod rotation;
 mod saturation;
 mod termination;

@@ -36,6 +36,10 @@ pub(super) enum Alarm {
     IncompleteLeader(ThresholdId, Option<MessageId>),
     /// Another entry may be applied, although each later leader has the first.
     AppliesOtherEntry,
+    /// An entry may be reported as committed in a term before that of its quorum.
+    CommitsInEarlierTerm,
+    /// A process may lack a committed entry when it leads a later term, or after that.
+    LeaderLacksEntry,
 
     /// Termination is not proved for several roles.
     HasRoles,

@@ -223,6 +223,8 @@ fn each_ballot_of(reply: &mut Reply, mut visit: impl FnMut(&mut u64)) {
             for (term, _) in effects.leads.iter_mut().filter(|(term, _)| *term != 0) {
                 visit(term);
             }
+            let terms = effects.commits.iter_mut().filter_map(|commit| commit.term.as_mut());
+            terms.filter(|term| **term != 0).for_each(visit);
         }
         _ => {}
     }

@@ -15,6 +15,7 @@ use super::division::Division;
 use super::effort::{Effort, Interruption, Result};
 use super::executions::{Execution, Outcome, OwnVariable, Runner, Source, Stock};
 use super::handlers::Handlers;
+use super::log_alarms::has_first_k;
 use super::log_classes::Length;
 use super::merging::merge_edges;
 use super::rules::{
@@ -419,8 +420,11 @@ impl<'a, 'm> Lists<'a, 'm> {
                 if chain.length > Length::Short {
                     rule.log_effects.committed.push(chain);
                     rule.log_effects.decisive.extend(commit.is_decisive.then_some(chain));
+                    rule.log_effects.commits_early |= commit.term.is_some_and(|term| term < C);
                 }
             }
+            rule.log_effects.has_incomplete_log =
+                effects.logs.iter().any(|log| !has_first_k(execution.chain(*log)));
         }
 
         let mut rules = Vec::new();

@@ -39,7 +39,7 @@ pub(super) fn cause(rules: &Rules, case: &Case, world: &World) -> Alarm {
     Alarm::AppliesOtherEntry
 }
 
-fn has_first_k(chain: Chain) -> bool {
+pub(super) fn has_first_k(chain: Chain) -> bool {
     chain.fork.unwrap_or(chain.length) > Length::Short
 }
 

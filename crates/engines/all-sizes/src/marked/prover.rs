@@ -17,6 +17,7 @@ use super::certificate::{
 };
 use super::effort::{Effort, Interruption, Result};
 use super::handlers::Handlers;
+use super::log_safety::Commitment;
 use super::rules::{Ending, NOWHERE, Rules, Stimulus};
 use super::safety::{self, Agreement};
 use super::words::Writer;
@@ -264,6 +265,9 @@ impl<'a> Prover<'a> {
                 match own.claim {
                     Claim::Agreement => agreement.alarm.clone(),
                     Claim::OneLeader => safety::prove_one_leader(&worlds, index)?,
+                    Claim::UniqueEntries | Claim::CompleteLeaders => {
+                        unreachable!("only a machine with a log makes these claims")
+                    }
                 }
             } else if AGREEMENT.contains(&name.as_str()) {
                 agreement.alarm.clone()
@@ -285,17 +289,28 @@ impl<'a> Prover<'a> {
         let open = log_safety::open_world(worlds)?;
         let of_entries = log_safety::prove_unique_entries(&open)?;
 
+        let claim_of = |name: &String| {
+            let own = (0..).zip(&self.own_requirements).find(|(_, own)| own.name == *name);
+            own.map(|(index, own)| (index, own.claim))
+        };
+        let is_about_commitment = |name: &String| match claim_of(name) {
+            Some((_, claim)) => claim == Claim::CompleteLeaders,
+            None => name == LOG_AGREEMENT,
+        };
+        let mut commitment = Commitment::default();
+        if of_entries.is_none() && self.theorem.requirements.iter().any(is_about_commitment) {
+            commitment = log_safety::prove_commitment(&open)?;
+        }
+
         let mut alarms = Vec::new();
         for name in &self.theorem.requirements {
-            let own = (0..).zip(&self.own_requirements).find(|(_, own)| own.name == *name);
-            let alarm = match own {
+            let alarm = match claim_of(name) {
                 _ if of_entries.is_some() => of_entries.clone(),
-                Some((index, own)) => {
-                    assert_eq!(own.claim, Claim::OneLeader, "with a log, no value is decided");
-                    safety::prove_one_leader(worlds, index)?
-                }
-                None if name == LOG_AGREEMENT => log_safety::prove_agreement(&open)?,
-                None => None,
+                Some((index, Claim::OneLeader)) => safety::prove_one_leader(worlds, index)?,
+                Some((_, Claim::CompleteLeaders)) => commitment.of_leaders.clone(),
+                Some((_, Claim::Agreement)) => unreachable!("with a log, no value is decided"),
+                None if name == LOG_AGREEMENT => commitment.of_agreement.clone(),
+                Some((_, Claim::UniqueEntries)) | None => None,
             };
             alarms.extend(alarm.map(|alarm| (name.clone(), alarm)));
         }

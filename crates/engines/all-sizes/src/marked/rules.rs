@@ -124,6 +124,10 @@ pub(super) struct LogEffects {
     pub(super) appended: Few<Chain>,
     /// Those of them that may have the term and the index of the last entry of L.
     pub(super) marked_appends: Few<Chain>,
+    /// Whether it reports k entries as committed in a term below c.
+    pub(super) commits_early: bool,
+    /// Whether it stores a log without the first k entries of L, or leads with one.
+    pub(super) has_incomplete_log: bool,
 }
 
 /// The highest entry of a dict, as a step has found it.

@@ -199,6 +199,14 @@ impl<'a> Writer<'a> {
                 and test that log.term_at(index) is its term, and a follower must take the min of \
                 the leader's and of entries.last_index"
                 .into(),
+            Alarm::CommitsInEarlierTerm => "a process may report an entry as committed in a term \
+                before that of its quorum; give commit the current term"
+                .into(),
+            Alarm::LeaderLacksEntry => {
+                "a process may lack a committed entry when it leads a later \
+                term, or lose it afterwards, although no other entry is applied in its place"
+                    .into()
+            }
             Alarm::CommitsEarlierTerm => "a leader may commit an entry of an earlier term by \
                 counting its copies; test that log.term_at(index) is the current term"
                 .into(),

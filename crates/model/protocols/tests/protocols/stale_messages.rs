@@ -7,6 +7,7 @@ use quorate_kernel::{
 };
 use quorate_protocols::consensus::flood_set::{FloodSet, ValueSetMessage};
 use quorate_protocols::log::{kafka, multi_paxos, raft, raft_core, viewstamped};
+use quorate_threshold::voting::Submission;
 
 const GROUP: Group = Group { n: 3, f: 1 };
 
@@ -57,7 +58,9 @@ fn a_leader_takes_the_commands_of_a_client_in_order() {
         }
     }
     check::<viewstamped::ViewstampedReplica>(viewstamped::Message::Request);
-    check::<raft_core::MinimalRaft>(raft_core::Message::Forward);
+    check::<raft_core::MinimalRaft>(|number, value| {
+        raft_core::Message::Forward(Submission { client: Process(1), number, value }.into())
+    });
 }
 
 /// The first leader loses its only entry to the second, fetches a committed one in its place, and

@@ -1,24 +1,29 @@
 //! The handlers of an anonymous protocol, and all that they can do.
 
 use alloc::string::String;
+use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{
-    Ballot, Bits, Cost, Data, Description, Epoch, Fields, Figure, Group, Message, Mutation,
-    Problem, Reflect, Renamed, RuleId, Setup, Stable, Value,
+    Ballot, Bits, Cost, Data, Description, Epoch, Fields, Figure, Group, Lemma, Message, Mutation,
+    Problem, Process, Reflect, Renamed, Request, RuleId, Setup, Stable, Value,
 };
-use quorate_problems::ConsensusProblem;
 
-use super::machine::Audience;
+use super::dialogue;
+use super::machine::{Audience, Commit, Handle, Party};
+use super::names::Name;
+use super::problem::VotingProblem;
+use super::protocol::Voting;
 use crate::formula::Threshold;
 
-/// One process of a consensus protocol, or one part of it, that never learns a name or a size.
+/// One process of a consensus protocol or of a replicated log, or one part of the former, that
+/// never learns a number of a process or a size.
 ///
 /// The items mean what they do in [`Protocol`](quorate_kernel::Protocol).
 #[allow(unused_variables)]
 pub trait VotingHandlers: Data + Bits + Fields + Reflect {
-    /// The form of consensus that is solved.
-    type Problem: ConsensusProblem;
+    /// The problem that is solved.
+    type Problem: VotingProblem<Self::Stable>;
     /// The messages that processes exchange.
     type Message: Message;
     /// The configuration, which is the same for all sizes. Any type but [`Setup`] needs
@@ -38,8 +43,12 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
     /// Creates the state at first boot and after every restart. All sets of voters are empty.
     fn start(cx: &mut VotingContext<'_, Self>) -> Self;
 
-    /// Handles a proposal.
+    /// Handles a proposal, or a write to the log.
     fn on_input(&mut self, input: Value, cx: &mut VotingContext<'_, Self>) {}
+
+    /// Handles any other request, such as a read. If the settings
+    /// [are anonymous](VotingHandlers::is_anonymous), those are dropped.
+    fn on_request(&mut self, request: InputOf<Self>, cx: &mut VotingContext<'_, Self>) {}
 
     /// Handles a message from any process, possibly this one.
     fn on_message(&mut self, message: Self::Message, cx: &mut VotingContext<'_, Self>);
@@ -52,12 +61,38 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
         Description::of::<Self>()
     }
 
-    /// Builds the configuration. The setup always has one process, whatever the real group is.
+    /// Returns false for settings that need the real group, or requests other than proposals. No
+    /// proof for all sizes covers those. The setup has one process, whatever the real group is.
+    fn is_anonymous(setup: &Setup) -> bool {
+        true
+    }
+
+    /// Builds the configuration. If its settings are anonymous, the setup has one process.
     ///
     /// # Errors
     /// A sentence that says which setting is invalid and what would be valid.
     fn configure(setup: &Setup) -> Result<Self::Config, String> {
         setup.standard(Self::describe().parameters)
+    }
+
+    /// Returns the requests of a run in the real group. A replicated log must define it.
+    fn requests(
+        setup: &Setup,
+        config: &Self::Config,
+        inputs: &[Option<Value>],
+    ) -> Vec<Request<InputOf<Self>>> {
+        Request::cast(Request::at_start(inputs.iter().copied()))
+    }
+
+    /// Returns the stable storage of each process before its first boot, if a run of a replicated
+    /// log begins with the [special](VotingContext::is_special) process as the leader of a term.
+    fn first_storage(leader: Name, term: Epoch) -> Option<Self::Stable> {
+        None
+    }
+
+    /// Returns the statements that explain a proof for all ballots in one group.
+    fn lemmas(config: &Self::Config) -> Vec<Lemma<Voting<Self>>> {
+        Vec::new()
     }
 
     /// Returns the current ballot, for search bounds and diagrams.
@@ -78,20 +113,36 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
 }
 
 pub(super) type RecordOf<H> = <<H as VotingHandlers>::Stable as Stable>::Record;
+pub(super) type InputOf<H> = <<H as VotingHandlers>::Problem as Problem>::Input;
 pub(super) type OutputOf<H> = <<H as VotingHandlers>::Problem as Problem>::Output;
+
+/// What a handler reports of its log in a proof.
+pub(super) enum LogEffect {
+    /// It leads a term, with this chain.
+    Lead(u64, Handle),
+    Commit(Commit),
+}
 
 /// What carries out the calls of a handler: an engine in a real group, or else the prover.
 pub(super) trait Host<H: VotingHandlers> {
     fn stable(&self) -> &H::Stable;
     fn persist(&mut self, record: RecordOf<H>);
     fn send(&mut self, audience: Audience, message: H::Message);
-    fn set_timer(&mut self, timer: H::Timer, ticks: u64, has_backoff: bool);
+    fn handle_next(&mut self, message: H::Message);
+    /// With a `backoff`, the timer runs for at least so many intervals of `ticks`.
+    fn set_timer(&mut self, timer: H::Timer, ticks: u64, backoff: Option<u64>);
     fn cancel_timer(&mut self, timer: H::Timer);
     fn output(&mut self, output: OutputOf<H>);
     fn ballot_above(&mut self, above: Ballot) -> Ballot;
     fn epoch_above(&mut self, above: Epoch) -> Epoch;
     fn choose(&mut self, options: u32) -> u32;
     fn is_special(&mut self) -> bool;
+    fn name(&self, party: Party) -> Name;
+
+    // The first two are for a real group, and the last is for the prover.
+    fn group(&self) -> Group;
+    fn send_to(&mut self, receiver: Process, message: H::Message);
+    fn note(&mut self, effect: LogEffect);
 
     fn add_sender(&mut self, tally: &H::Tally) -> bool;
     fn has_reached(&mut self, tally: &H::Tally, threshold: &Threshold) -> bool;
@@ -106,7 +157,7 @@ pub(super) trait Host<H: VotingHandlers> {
 }
 
 /// What an anonymous handler has in place of a [`Context`](quorate_kernel::Context). It has no
-/// group, and no name of a process:
+/// group, and no number of a process:
 ///
 /// ```compile_fail,E0609
 /// # use quorate_threshold::voting::{VotingContext, VotingHandlers};
@@ -164,18 +215,29 @@ impl<H: VotingHandlers> VotingContext<'_, H> {
 
     /// Writes a record to stable storage, before any other effect of this step is released.
     pub fn persist(&mut self, record: RecordOf<H>) {
+        // The monitors hear only of the changes of a log that this context makes.
+        let log = |cx: &Self| H::Problem::log(cx.stable()).map(|log| log.symbol);
+        let before = dialogue::has_log().then(|| log(self));
         self.host.persist(record);
+        if before.is_some_and(|before| before != log(self)) {
+            dialogue::refuse("a record changes the log; use append or splice".into());
+        }
     }
 
     /// Sets `timer` to fire after `ticks` (1,000 per millisecond).
     pub fn set_timer(&mut self, timer: H::Timer, ticks: u64) {
-        self.host.set_timer(timer, ticks, false);
+        self.host.set_timer(timer, ticks, None);
     }
 
     /// Sets `timer` to fire after 1 to 2n intervals of `ticks`, at random. So one process in the
     /// end has a whole interval to itself.
     pub fn set_timer_with_backoff(&mut self, timer: H::Timer, ticks: u64) {
-        self.host.set_timer(timer, ticks, true);
+        self.set_timer_with_backoff_from(timer, 1, ticks);
+    }
+
+    /// Does the same with 2n numbers of intervals that begin with `least`.
+    pub fn set_timer_with_backoff_from(&mut self, timer: H::Timer, least: u64, ticks: u64) {
+        self.host.set_timer(timer, ticks, Some(least));
     }
 
     /// Cancels `timer` if it is running.
@@ -183,7 +245,7 @@ impl<H: VotingHandlers> VotingContext<'_, H> {
         self.host.cancel_timer(timer);
     }
 
-    /// Emits an output, such as a decision.
+    /// Emits an output, such as a decision. With a log, a proof refuses a step that calls this.
     pub fn output(&mut self, output: OutputOf<H>) {
         self.host.output(output);
     }
@@ -208,7 +270,8 @@ impl<H: VotingHandlers> VotingContext<'_, H> {
     }
 
     /// Returns true at the distinguished process, such as the first leader. A proof for all sizes
-    /// covers both answers in every step.
+    /// covers both answers in every step, except before the first record of a process that has a
+    /// [first storage](VotingHandlers::first_storage).
     pub fn is_special(&mut self) -> bool {
         self.host.is_special()
     }

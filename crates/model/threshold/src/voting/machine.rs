@@ -76,6 +76,11 @@ pub enum Claim {
     Agreement,
     /// No two processes ever lead in the same term. Such a requirement is a *leadership*.
     OneLeader,
+    /// A term and an index name at most one entry of a log, and so one chain.
+    UniqueEntries,
+    /// Once a process has led a term, its [logs](Effects::logs) have each entry that is committed
+    /// in an earlier term.
+    CompleteLeaders,
 }
 
 /// The number of a message, or of the content of a variable, up to the order of its ballots. The
@@ -284,6 +289,9 @@ pub struct Effects {
     pub leads: Vec<(u64, u8)>,
     /// The chains that it takes for committed. Those include each of which it applies some entries.
     pub commits: Vec<Commit>,
+    /// For [`Claim::CompleteLeaders`], the log with which it leads, and its log after each record.
+    #[serde(default)]
+    pub logs: Vec<Handle>,
 }
 
 /// A chain that a step takes for committed.
@@ -294,6 +302,9 @@ pub struct Commit {
     /// Whether it ends at an index that the step has got from [`Question::Replicated`]. A wrong
     /// value only costs the proof, but it must not depend on the marks.
     pub is_decisive: bool,
+    /// For [`Claim::CompleteLeaders`], the term in which it is reported as committed.
+    #[serde(default)]
+    pub term: Option<u64>,
 }
 
 /// The receivers of a message.

@@ -12,7 +12,8 @@ use quorate_kernel::engine::{
 };
 use quorate_kernel::{Ballot, Data, Reflect, Renamed, Renaming, Term};
 
-use super::machine::{Datum, Pattern};
+use super::machine::{Datum, Few, Pattern};
+use super::symbols::{self, Parts};
 
 /// A text shows the ballots as rounds from this one on, which are then replaced by their names.
 const FIRST_SHOWN_ROUND: u64 = 987_650;
@@ -37,8 +38,16 @@ fn from_ranks(numbers: impl IntoIterator<Item = u64>) -> Renaming {
     renumbering((1..).map(key_of).zip(numbers.into_iter().map(key_of)).collect())
 }
 
-/// Returns the text of a datum, after a renaming of its ballots.
-type Describe = Box<dyn Fn(&Renaming) -> String>;
+/// Returns the text of a pattern, with the ballots, names and handles of a datum.
+type Describe = Box<dyn Fn(&Datum) -> String>;
+
+/// Gives the ballots and the opaque parts of a datum to the data of its pattern.
+fn load(data: &mut impl Renamed, datum: &Datum, has_symbols: bool) {
+    if has_symbols {
+        symbols::load(data, datum);
+    }
+    data.rename(&from_ranks(datum.ballots.iter().copied()));
+}
 
 /// The data that have a pattern, with their ballots numbered from 1.
 #[derive(Default)]
@@ -46,18 +55,45 @@ pub(super) struct Patterns {
     all: Vec<(Box<dyn Any>, Describe)>,
     /// Data of different types, or with a handwritten `Reflect`, may have the same term.
     by_term: BTreeMap<Term, Vec<Pattern>>,
+    /// Whether the data may have opaque parts, as those of a protocol with a log do.
+    pub(super) has_symbols: bool,
 }
 
 impl Patterns {
-    /// Returns the datum for typed data, without voters. `text` writes such data for a reader.
+    /// Returns the datum for typed data. `text` writes such data for a reader.
     ///
     /// # Errors
-    /// If a ballot in the data cannot be renumbered.
+    /// If a ballot or an opaque part of the data cannot be replaced.
     pub(super) fn datum<T: Data + Renamed + Reflect>(
+        &mut self,
+        data: T,
+        text: fn(&T) -> String,
+    ) -> Result<Datum, String> {
+        Ok(self.with_slots(data, text, None)?.datum)
+    }
+
+    /// Does the same for a memory or a disk, whose chains and indices have variables of their own.
+    pub(super) fn with_slots<T: Data + Renamed + Reflect>(
         &mut self,
         mut data: T,
         text: fn(&T) -> String,
-    ) -> Result<Datum, String> {
+        first_slot: Option<u8>,
+    ) -> Result<Parts, String> {
+        let mut parts = Parts::default();
+        if self.has_symbols {
+            parts = symbols::extract(&mut data, first_slot)?;
+        }
+        (parts.datum.pattern, parts.datum.ballots) = self.pattern(data, text)?;
+        Ok(parts)
+    }
+
+    /// Returns the pattern and the ballots of data whose opaque parts are blank.
+    fn pattern<T: Data + Renamed + Reflect>(
+        &mut self,
+        mut data: T,
+        text: fn(&T) -> String,
+    ) -> Result<(Pattern, Few<u64>), String> {
+        let has_symbols = self.has_symbols;
         let keys = ballots_in(|by| data.rename(by));
         if has_other_ballots(&data, &keys) {
             return Err(format!(
@@ -70,36 +106,50 @@ impl Patterns {
         let alike = self.by_term.entry(Term::exact(&data)).or_default();
         for &pattern in alike.iter() {
             if self.all[pattern as usize].0.downcast_ref() == Some(&data) {
-                return Ok(Datum { pattern, ballots, ..Datum::default() });
+                return Ok((pattern, ballots));
             }
         }
 
         let pattern = self.all.len() as Pattern;
         alike.push(pattern);
         let original = data.clone();
-        let describe = move |by: &Renaming| {
-            let mut renamed = original.clone();
-            renamed.rename(by);
-            text(&renamed)
+        let describe = move |datum: &Datum| {
+            let mut shown = original.clone();
+            load(&mut shown, datum, has_symbols);
+            text(&shown)
         };
         self.all.push((Box::new(data), Box::new(describe)));
-        Ok(Datum { pattern, ballots, ..Datum::default() })
+        Ok((pattern, ballots))
     }
 
     /// Returns the typed data of a datum, or `None` if it has another type.
     pub(super) fn data<T: Data + Renamed>(&self, datum: &Datum) -> Option<T> {
         let mut data: T = self.all[datum.pattern as usize].0.downcast_ref::<T>()?.clone();
-        data.rename(&from_ranks(datum.ballots.iter().copied()));
+        load(&mut data, datum, self.has_symbols);
         Some(data)
     }
 
-    /// Returns the text of a pattern, with these names for its ballots.
-    pub(super) fn describe(&self, pattern: Pattern, names: &[&str]) -> String {
-        let rounds = (FIRST_SHOWN_ROUND..).take(names.len());
-        let mut text = self.all[pattern as usize].1(&from_ranks(rounds.clone()));
-        for (round, name) in rounds.zip(names) {
-            text = text.replace(&round.to_string(), name);
+    /// Does what [`Machine::describe`](super::machine::Machine::describe) does.
+    pub(super) fn describe(
+        &self,
+        pattern: Pattern,
+        ballots: &[&str],
+        names: &[bool],
+        logs: &[String],
+    ) -> String {
+        let rounds = (FIRST_SHOWN_ROUND..).take(ballots.len());
+        let shown = Datum {
+            pattern,
+            ballots: rounds.clone().collect(),
+            names: names.into(),
+            voters: Few::new(),
+            logs: (0..).take(logs.len()).collect(),
+        };
+
+        let mut text = self.all[pattern as usize].1(&shown);
+        for (round, ballot) in rounds.zip(ballots) {
+            text = text.replace(&round.to_string(), ballot);
         }
-        text
+        symbols::fill_in(text, logs)
     }
 }

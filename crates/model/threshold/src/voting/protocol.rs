@@ -1,17 +1,20 @@
 //! Runs anonymous handlers as a [`Protocol`] in a real group.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::any::TypeId;
 
 use quorate_kernel::{
     Ballot, Composition, Context, Cost, Data, Description, Domain, Epoch, Field, Fields, Figure,
-    Group, Lemma, Mutation, Part, Process, ProcessSet, Protocol, RuleId, Setup, Value,
+    FirstBallot, Group, Lemma, Mutation, Part, Process, ProcessSet, Protocol, Request, RuleId,
+    Setup, Value,
 };
 
-use super::context::{Host, OutputOf, RecordOf, VotingContext, VotingHandlers};
-use super::machine::Audience;
+use super::context::{Host, InputOf, LogEffect, OutputOf, RecordOf, VotingContext, VotingHandlers};
+use super::machine::{Audience, Party};
+use super::names::Name;
+use super::problem::VotingProblem;
 use crate::formula::Threshold;
 
 /// The protocol that runs the handlers `H`.
@@ -27,11 +30,46 @@ pub struct Voting<H, Tally = <H as VotingHandlers>::Tally> {
 #[derive(Clone, Copy, Data)]
 pub struct NoVoters;
 
+impl<H: VotingHandlers> Voting<H> {
+    /// Returns the state of the handlers.
+    pub fn handlers(&self) -> &H {
+        &self.handlers
+    }
+
+    fn has_voters() -> bool {
+        TypeId::of::<H::Tally>() != TypeId::of::<NoVoters>()
+    }
+
+    /// Runs a handler, and then those of the messages that it leaves for the same step.
+    fn step(
+        &mut self,
+        sender: Option<Process>,
+        cx: &mut Context<'_, Self>,
+        handler: impl FnOnce(&mut H, &mut VotingContext<'_, H>),
+    ) {
+        let mut host = InGroup { cx, voters: &mut self.voters, sender, next: VecDeque::new() };
+        host.run(|cx| handler(&mut self.handlers, cx));
+        host.finish(&mut self.handlers);
+    }
+}
+
 impl<H: VotingHandlers> Fields for Voting<H> {
     fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
         self.handlers.fields(each);
-        if TypeId::of::<H::Tally>() != TypeId::of::<NoVoters>() {
+        if Self::has_voters() {
             each("voters", &self.voters);
+        }
+    }
+
+    fn field_names() -> &'static [&'static str] {
+        if Self::has_voters() { &["state"] } else { H::field_names() }
+    }
+
+    fn swap_field(&mut self, other: &mut Self, index: usize) {
+        if Self::has_voters() {
+            core::mem::swap(self, other);
+        } else {
+            self.handlers.swap_field(&mut other.handlers, index);
         }
     }
 }
@@ -41,6 +79,7 @@ impl<H: VotingHandlers> Fields for Voting<H> {
 pub struct VotingConfig<C> {
     pub(super) of_handlers: C,
     pub(super) domain: Domain,
+    pub(super) is_anonymous: bool,
     special: Process,
 }
 
@@ -82,13 +121,22 @@ struct InGroup<'a, 'c, H: VotingHandlers> {
     cx: &'a mut Context<'c, Voting<H>>,
     voters: &'a mut BTreeMap<H::Tally, ProcessSet>,
     sender: Option<Process>,
+    /// The messages that the process handles next, within this step.
+    next: VecDeque<H::Message>,
 }
 
 impl<H: VotingHandlers> InGroup<'_, '_, H> {
-    fn run<T>(mut self, handler: impl FnOnce(&mut VotingContext<'_, H>) -> T) -> T {
+    fn run<T>(&mut self, handler: impl FnOnce(&mut VotingContext<'_, H>) -> T) -> T {
         let config = &self.cx.config.of_handlers;
         let has_sender = self.sender.is_some();
-        handler(&mut VotingContext { config, host: &mut self, has_sender })
+        handler(&mut VotingContext { config, host: self, has_sender })
+    }
+
+    fn finish(mut self, handlers: &mut H) {
+        self.sender = Some(self.cx.me);
+        while let Some(message) = self.next.pop_front() {
+            self.run(|cx| handlers.on_message(message, cx));
+        }
     }
 
     fn sender(&self) -> Process {
@@ -115,13 +163,20 @@ impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
                     self.cx.send(other, message.clone());
                 }
             }
-            Audience::Owner | Audience::NotOwner => unreachable!("a handler in Rust has no names"),
+            Audience::Owner | Audience::NotOwner => {
+                unreachable!("a handler in Rust sends to no name")
+            }
         }
     }
 
-    fn set_timer(&mut self, timer: H::Timer, ticks: u64, has_backoff: bool) {
-        if has_backoff {
-            self.cx.set_timer_between(timer, 1..=2 * u64::from(self.cx.group.n), ticks);
+    fn handle_next(&mut self, message: H::Message) {
+        self.next.push_back(message);
+    }
+
+    fn set_timer(&mut self, timer: H::Timer, ticks: u64, backoff: Option<u64>) {
+        if let Some(least) = backoff {
+            let most = least.saturating_add(2 * u64::from(self.cx.group.n) - 1);
+            self.cx.set_timer_between(timer, least..=most, ticks);
         } else {
             self.cx.set_timer(timer, ticks);
         }
@@ -149,6 +204,25 @@ impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
 
     fn is_special(&mut self) -> bool {
         self.cx.me == self.cx.config.special
+    }
+
+    fn name(&self, party: Party) -> Name {
+        match party {
+            Party::Itself => self.cx.me.into(),
+            Party::Sender => self.sender().into(),
+        }
+    }
+
+    fn group(&self) -> Group {
+        self.cx.group
+    }
+
+    fn send_to(&mut self, receiver: Process, message: H::Message) {
+        self.cx.send(receiver, message);
+    }
+
+    fn note(&mut self, _: LogEffect) {
+        unreachable!("a real group gets outputs");
     }
 
     fn add_sender(&mut self, tally: &H::Tally) -> bool {
@@ -201,24 +275,32 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
     const ROUND_INVARIANT: bool = H::ROUND_INVARIANT;
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
+        if let Some(report) = H::Problem::recovery(cx.stable()) {
+            cx.output(report);
+        }
+
         let mut voters = BTreeMap::new();
-        let handlers = InGroup { cx, voters: &mut voters, sender: None }.run(H::start);
+        let mut host = InGroup { cx, voters: &mut voters, sender: None, next: VecDeque::new() };
+        let mut handlers = host.run(H::start);
+        host.finish(&mut handlers);
         Self { handlers, voters }
     }
 
-    fn on_input(&mut self, input: Value, cx: &mut Context<'_, Self>) {
-        let host = InGroup { cx, voters: &mut self.voters, sender: None };
-        host.run(|cx| self.handlers.on_input(input, cx));
+    fn on_input(&mut self, input: InputOf<H>, cx: &mut Context<'_, Self>) {
+        match H::Problem::proposal(input) {
+            Ok(value) => self.step(None, cx, |handlers, cx| handlers.on_input(value, cx)),
+            // A theorem about these settings has seen no such request.
+            Err(_) if cx.config.is_anonymous => {}
+            Err(request) => self.step(None, cx, |handlers, cx| handlers.on_request(request, cx)),
+        }
     }
 
     fn on_message(&mut self, from: Process, message: H::Message, cx: &mut Context<'_, Self>) {
-        let host = InGroup { cx, voters: &mut self.voters, sender: Some(from) };
-        host.run(|cx| self.handlers.on_message(message, cx));
+        self.step(Some(from), cx, |handlers, cx| handlers.on_message(message, cx));
     }
 
     fn on_timer(&mut self, timer: H::Timer, cx: &mut Context<'_, Self>) {
-        let host = InGroup { cx, voters: &mut self.voters, sender: None };
-        host.run(|cx| self.handlers.on_timer(timer, cx));
+        self.step(None, cx, |handlers, cx| handlers.on_timer(timer, cx));
     }
 
     fn describe() -> Description {
@@ -229,8 +311,25 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
         // A configuration that knew the group could carry n into the handlers.
         let of_no_group =
             Setup { group: Group { n: 1, f: 0 }, special: Process(0), ..setup.clone() };
-        let of_handlers = H::configure(&of_no_group)?;
-        Ok(VotingConfig { of_handlers, domain: setup.domain, special: setup.special })
+        let is_anonymous = H::is_anonymous(&of_no_group);
+        let of_handlers = H::configure(if is_anonymous { &of_no_group } else { setup })?;
+        Ok(VotingConfig { of_handlers, domain: setup.domain, is_anonymous, special: setup.special })
+    }
+
+    fn requests(
+        setup: &Setup,
+        config: &Self::Config,
+        inputs: &[Option<Value>],
+    ) -> Vec<Request<InputOf<H>>> {
+        H::requests(setup, &config.of_handlers, inputs)
+    }
+
+    fn initial_storage(config: &Self::Config, first: FirstBallot) -> H::Stable {
+        H::first_storage(config.special.into(), first.epoch()).unwrap_or_default()
+    }
+
+    fn lemmas(config: &Self::Config) -> Vec<Lemma<Self>> {
+        H::lemmas(&config.of_handlers)
     }
 
     fn domain(config: &Self::Config) -> Domain {

@@ -3,78 +3,27 @@
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::cell::{Cell, OnceCell};
+use core::cell::OnceCell;
 
-use quorate_kernel::{Ballot, Epoch, Figure, Mutation, RuleId, Stable};
+use quorate_kernel::{Ballot, Epoch, Figure, Group, Mutation, Process, RuleId, Stable};
 
-use super::context::{Host, OutputOf, RecordOf, VotingHandlers};
-use super::machine::{Answer, Audience, Datum, Party, Question, Reply};
+use super::context::{Host, LogEffect, OutputOf, RecordOf, VotingHandlers};
+use super::dialogue::{self, Running};
+use super::first_leader::{STANDING, Standing};
+use super::machine::{Audience, Party, Question};
+use super::names::Name;
 use super::patterns::{Patterns, ballot_of, number_of};
+use super::symbols::Meaning;
 use crate::formula::Threshold;
-
-/// The most questions that a handler may ask after one that has no answer.
-const GUESSES_MAX: usize = 1_000;
 
 /// The ballot that a handler gets as a guess. It is above all that the prover uses.
 const GUESSED_BALLOT: u64 = 1 << 20;
 
-/// The answers for one step, and the first reason why it cannot be completed.
-///
-/// A handler cannot be stopped at a question. So it goes on with guesses, and its result is
-/// dropped.
-pub(super) struct Dialogue<'a> {
-    answers: &'a [Answer],
-    /// The number of questions so far.
-    asked: Cell<usize>,
-    pub(super) interruption: OnceCell<Reply>,
-}
-
-impl<'a> Dialogue<'a> {
-    pub(super) fn new(answers: &'a [Answer]) -> Self {
-        Self { answers, asked: Cell::new(0), interruption: OnceCell::new() }
-    }
-
-    fn ask(&self, question: impl FnOnce() -> Question) -> Option<&'a Answer> {
-        let index = self.asked.replace(self.asked.get() + 1);
-        let answer = self.answers.get(index);
-        if answer.is_none() {
-            self.interruption.get_or_init(|| Reply::Asks(question()));
-            // This ends a loop that the guesses never leave. The caller catches the panic.
-            assert!(index < self.answers.len() + GUESSES_MAX, "the step has too many questions");
-        }
-        answer
-    }
-
-    /// Returns the content of a variable, if it has been given.
-    pub(super) fn content(&self, variable: usize) -> Option<&'a Datum> {
-        match self.ask(|| Question::Variable(variable)) {
-            Some(Answer::Content(datum)) => Some(datum),
-            _ => None,
-        }
-    }
-
-    fn number(&self, question: Question, guess: u64) -> u64 {
-        match self.ask(|| question) {
-            Some(Answer::Number(number)) => *number,
-            _ => guess,
-        }
-    }
-
-    fn truth(&self, question: impl FnOnce() -> Question) -> bool {
-        self.ask(question) == Some(&Answer::Truth(true))
-    }
-
-    /// Notes that the handler is not anonymous.
-    pub(super) fn refuse(&self, why: String) {
-        self.interruption.get_or_init(|| Reply::Refuses(why));
-    }
-}
-
 /// Carries out the calls of a handler by asking the prover.
-pub(super) struct Recorder<'a, 'd, H: VotingHandlers> {
-    pub(super) dialogue: &'a Dialogue<'d>,
+pub(super) struct Recorder<'a, H: VotingHandlers> {
     pub(super) patterns: &'a Patterns,
     pub(super) mutation: Mutation,
+    pub(super) has_first_leader: bool,
     /// The register of each set of voters that is not empty.
     pub(super) registers: BTreeMap<H::Tally, u8>,
     /// The variable of the stable storage, and its content before the step once that is needed.
@@ -86,19 +35,15 @@ pub(super) struct Recorder<'a, 'd, H: VotingHandlers> {
     /// Each timer that is set (`true`) or cancelled, in order.
     pub(super) timers: Vec<(H::Timer, bool)>,
     pub(super) outputs: Vec<OutputOf<H>>,
+    pub(super) log_effects: Vec<LogEffect>,
 }
 
-impl<H: VotingHandlers> Recorder<'_, '_, H> {
-    fn new_register(&mut self) -> u8 {
-        self.dialogue.number(Question::NewVoters, 0) as u8
-    }
-}
-
-impl<H: VotingHandlers> Host<H> for Recorder<'_, '_, H> {
+impl<H: VotingHandlers> Host<H> for Recorder<'_, H> {
     fn stable(&self) -> &H::Stable {
         // Each further variable multiplies the orders of ballots, so a step asks only if it must.
-        let ask = || match self.dialogue.content(self.disk_variable) {
-            Some(disk) => self.patterns.data(disk).expect("a disk keeps its type"),
+        let load = |disk| dialogue::run_as(Running::Engine, || self.patterns.data(&disk));
+        let ask = || match dialogue::content(self.disk_variable) {
+            Some(disk) => load(disk).expect("a disk keeps its type"),
             None => H::Stable::default(),
         };
         self.disks.last().unwrap_or_else(|| self.first_disk.get_or_init(ask))
@@ -114,7 +59,11 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, '_, H> {
         self.sends.push((audience, message));
     }
 
-    fn set_timer(&mut self, timer: H::Timer, _: u64, _: bool) {
+    fn handle_next(&mut self, message: H::Message) {
+        self.sends.push((Audience::Itself, message));
+    }
+
+    fn set_timer(&mut self, timer: H::Timer, _: u64, _: Option<u64>) {
         self.timers.push((timer, true));
     }
 
@@ -127,40 +76,64 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, '_, H> {
     }
 
     fn ballot_above(&mut self, above: Ballot) -> Ballot {
-        ballot_of(self.dialogue.number(Question::BallotAbove(number_of(above)), GUESSED_BALLOT))
+        let answer = dialogue::ask(Question::BallotAbove(number_of(above)));
+        ballot_of(dialogue::number(answer, GUESSED_BALLOT))
     }
 
     fn epoch_above(&mut self, above: Epoch) -> Epoch {
-        let question = Question::EpochAbove(number_of(above.into()));
-        quorate_kernel::engine::epoch_of(ballot_of(self.dialogue.number(question, GUESSED_BALLOT)))
+        let answer = dialogue::ask(Question::EpochAbove(number_of(above.into())));
+        quorate_kernel::engine::epoch_of(ballot_of(dialogue::number(answer, GUESSED_BALLOT)))
     }
 
     fn choose(&mut self, options: u32) -> u32 {
-        self.dialogue.number(Question::Choice(options), 0) as u32
+        dialogue::number(dialogue::ask(Question::Choice(options)), 0) as u32
     }
 
     fn is_special(&mut self) -> bool {
-        self.choose(2) == 1
+        let content = self.has_first_leader.then(|| dialogue::content(STANDING)).flatten();
+        let load = |content| dialogue::run_as(Running::Engine, || self.patterns.data(&content));
+        match content.and_then(load) {
+            Some(Standing::Special) => true,
+            Some(Standing::Ordinary) => false,
+            Some(Standing::Forgotten) | None => dialogue::either(),
+        }
+    }
+
+    fn name(&self, party: Party) -> Name {
+        Name::of(if party == Party::Itself { Meaning::Itself } else { Meaning::Sender })
+    }
+
+    /// The step has been refused, and needs only to come to its end.
+    fn group(&self) -> Group {
+        Group { n: 1, f: 0 }
+    }
+
+    fn send_to(&mut self, _: Process, _: H::Message) {
+        unreachable!("a proof has no real receivers");
+    }
+
+    fn note(&mut self, effect: LogEffect) {
+        self.log_effects.push(effect);
     }
 
     fn add_sender(&mut self, tally: &H::Tally) -> bool {
         let register = match self.registers.get(tally) {
             Some(register) => *register,
-            None => self.new_register(),
+            None => dialogue::new_register(),
         };
         self.registers.insert(tally.clone(), register);
 
-        let had_sender = self.dialogue.truth(|| Question::Has(register, Party::Sender));
-        self.dialogue.ask(|| Question::Add(register, Party::Sender));
+        let had_sender = dialogue::truth(dialogue::ask(Question::Has(register, Party::Sender)));
+        dialogue::ask(Question::Add(register, Party::Sender));
         !had_sender
     }
 
     fn has_reached(&mut self, tally: &H::Tally, threshold: &Threshold) -> bool {
         let register = match self.registers.get(tally) {
             Some(register) => *register,
-            None => self.new_register(),
+            None => dialogue::new_register(),
         };
-        self.dialogue.truth(|| Question::HasAtLeast(register, threshold.clone()))
+        dialogue::truth(dialogue::ask(Question::HasAtLeast(register, threshold.clone())))
     }
 
     fn clear(&mut self, tally: Option<&H::Tally>) {

@@ -12,20 +12,47 @@ use alloc::vec::Vec;
 use core::cell::OnceCell;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::engine::{ballots_in, has_other_ballots, run_with_opaque_ballots};
+use quorate_kernel::engine::{ballots_in, epoch_of, has_other_ballots, run_with_opaque_ballots};
 use quorate_kernel::{
-    Composition, Domain, Fields, Message, Mutation, Part, Protocol, Renamed, Setup, Style, Term,
-    Value, humanise,
+    Composition, Domain, Fields, Message, Mutation, Part, Problem, Protocol, Renamed, Setup,
+    Stable, Style, Term, Value, humanise,
 };
-use quorate_problems::ConsensusProblem;
+use quorate_problems::ReplicatedLog;
 
-use super::context::{VotingContext, VotingHandlers};
+use super::context::{LogEffect, VotingContext, VotingHandlers};
+use super::dialogue::{self, Running};
+use super::first_leader::{self, Standing};
 use super::machine::{
-    Answer, Datum, Effects, Event, Machine, Pattern, Reply, Variable, VariableKind,
+    Answer, Claim, Datum, Effects, Event, Machine, OwnRequirement, Pattern, Question, Reply,
+    Variable, VariableKind,
 };
-use super::patterns::{Patterns, number_of};
+use super::names::Name;
+use super::opaque::Opaque;
+use super::patterns::{Patterns, ballot_of, number_of};
+use super::problem::VotingProblem;
 use super::protocol::{Voting, VotingConfig};
-use super::recorder::{Dialogue, Recorder};
+use super::recorder::Recorder;
+use super::symbols::{Meaning, Parts, SLOTS};
+
+/// The variables of the first role. Those of each further role follow.
+pub(super) const MEMORY: usize = 0;
+pub(super) const DISK: usize = 1;
+
+/// A process with a log has one role. These are the first [slots](SLOTS) of its two variables.
+const OF_MEMORY: u8 = 2;
+const OF_DISK: u8 = OF_MEMORY + SLOTS;
+
+/// Such a process may get any number of inputs. So this variable is a timer that runs as long as
+/// the process does, and stands for the next input.
+pub(super) const NEXT_INPUT: usize = (OF_DISK + SLOTS) as usize;
+
+/// The requirements of a replicated log that rest on the reports of its context. The first is the
+/// one leadership.
+const REPORTED: [(&str, Claim); 3] = [
+    ("election-safety", Claim::OneLeader),
+    ("log-matching", Claim::UniqueEntries),
+    ("leader-completeness", Claim::CompleteLeaders),
+];
 
 const READS_BALLOT: &str = "a handler prints or encodes a ballot; only copy and compare them";
 
@@ -41,6 +68,8 @@ pub struct AnonymousCode {
     pub machine: Arc<MachineFn>,
     /// The names of the [own requirements](Machine::own_requirements) of each of those machines.
     pub own_requirements: Vec<String>,
+    /// Whether those are requirements of the standard problem, and not invariants of the protocol.
+    pub are_standard: bool,
 }
 
 impl Debug for AnonymousCode {
@@ -63,10 +92,20 @@ impl AnonymousCode {
                 );
             }
             let roles = P::roles(&config, mutation);
-            Ok(Box::new(RustMachine::new(roles, P::domain(&config), catch)?))
+            Ok(Box::new(RustMachine::new(roles, P::domain(&config), has_log::<P>(), catch)?))
         };
-        Self { machine: Arc::new(machine), own_requirements: Vec::new() }
+        let own_requirements = reported(has_log::<P>()).map(|own| own.name).collect();
+        Self { machine: Arc::new(machine), own_requirements, are_standard: true }
     }
+}
+
+fn has_log<P: Protocol>() -> bool {
+    P::Problem::NAME == <ReplicatedLog>::NAME
+}
+
+fn reported(has_log: bool) -> impl Iterator<Item = OwnRequirement> {
+    let all = REPORTED.into_iter().filter(move |_| has_log);
+    all.map(|(name, claim)| OwnRequirement { name: name.into(), claim })
 }
 
 /// A protocol all of whose handlers are anonymous: a [`Voting`], or a [`Composition`] of such.
@@ -87,7 +126,7 @@ impl Debug for Roles {
 
 impl<H: VotingHandlers> Anonymous for Voting<H> {
     fn roles(config: &VotingConfig<H::Config>, mutation: Mutation) -> Roles {
-        let config = config.of_handlers.clone();
+        let config = config.clone();
         Roles(alloc::vec![Box::new(TypedRole::<H> { config, mutation, receives: |_| true })])
     }
 }
@@ -101,24 +140,26 @@ where
     fn roles(config: &A::Config, mutation: Mutation) -> Roles {
         let Roles(mut roles) = A::roles(config, mutation);
         let receives = <Voting<H> as Part<A>>::receives;
-        roles.push(Box::new(TypedRole::<H> {
-            config: config.of_handlers.clone(),
-            mutation,
-            receives,
-        }));
+        roles.push(Box::new(TypedRole::<H> { config: config.clone(), mutation, receives }));
         Roles(roles)
     }
 }
 
 /// What the roles of a machine have in common.
-struct Shared {
-    patterns: Patterns,
-    variables: Vec<Variable>,
+pub(super) struct Shared {
+    pub(super) patterns: Patterns,
+    pub(super) variables: Vec<Variable>,
     /// The pattern of the id of each timer, by its variable. That is its content while it runs.
     timers: BTreeMap<usize, Pattern>,
     /// The content of a memory before the boot, and of a timer that does not run.
-    nothing: Pattern,
+    pub(super) nothing: Pattern,
+    /// The content of a slot that has a handle.
+    slot: Pattern,
+    /// For the pattern of each memory and disk, the variable after the last slot that it uses.
+    ends_of_slots: BTreeMap<Pattern, u8>,
     domain: Domain,
+    has_log: bool,
+    has_first_leader: bool,
 }
 
 /// One role, without its types.
@@ -130,21 +171,61 @@ trait Role {
     fn receives(&self, message: &Datum, shared: &Shared) -> Result<bool, String>;
 
     /// Runs a handler of the role with this index, and adds its effects.
-    fn run(&self, index: usize, step: &mut Step<'_, '_>) -> Result<(), String>;
+    fn run(&self, index: usize, step: &mut Step<'_>) -> Result<(), String>;
 }
 
 /// One step of a process.
-struct Step<'a, 'd> {
-    event: &'a Event,
-    shared: &'a mut Shared,
-    dialogue: &'a Dialogue<'d>,
-    effects: Effects,
+pub(super) struct Step<'a> {
+    pub(super) event: &'a Event,
+    pub(super) shared: &'a mut Shared,
+    pub(super) effects: Effects,
 }
 
-impl Step<'_, '_> {
-    fn write(&mut self, variable: usize, content: Datum) {
+impl Step<'_> {
+    pub(super) fn write(&mut self, variable: usize, content: Datum) {
         self.effects.writes.retain(|(written, _)| *written != variable);
-        self.effects.writes.push((variable, content));
+
+        // With a log the prover's work grows with the writes, and most steps change little.
+        let before = dialogue::known_fact(&Question::Variable(variable));
+        let is_as_before = matches!(before, Some(Answer::Content(before)) if before == content);
+        if !(is_as_before && self.shared.has_log) {
+            self.effects.writes.push((variable, content));
+        }
+    }
+
+    /// Writes a memory or a disk, and those of its slots that have changed.
+    fn write_parts(&mut self, variable: usize, parts: Parts) {
+        // A step that has not read the variable writes its first content.
+        let end_before = match dialogue::known_fact(&Question::Variable(variable)) {
+            Some(Answer::Content(before)) => {
+                self.shared.ends_of_slots.get(&before.pattern).copied()
+            }
+            _ => None,
+        };
+        let pattern = parts.datum.pattern;
+        self.write(variable, parts.datum);
+        let Some(end) = parts.end_of_slots else { return };
+        self.shared.ends_of_slots.insert(pattern, end);
+
+        for (slot, handle) in parts.changed_slots {
+            let content =
+                Datum { pattern: self.shared.slot, logs: [handle][..].into(), ..Datum::default() };
+            self.write(slot.into(), content);
+        }
+        for slot in end..end_before.unwrap_or(0) {
+            self.write(slot.into(), Datum { pattern: self.shared.nothing, ..Datum::default() });
+        }
+    }
+
+    pub(super) fn write_disk(&mut self, variable: usize, disk: impl Stable) -> Result<(), String> {
+        let mut parts = self.shared.patterns.with_slots(disk, fields_text, Some(OF_DISK))?;
+        parts.datum = without_voters(parts.datum)?;
+
+        // An earlier record of this step may have changed a slot that this disk has as it was.
+        let slots = usize::from(OF_DISK)..NEXT_INPUT;
+        self.effects.writes.retain(|(written, _)| !self.shared.has_log || !slots.contains(written));
+        self.write_parts(variable, parts);
+        Ok(())
     }
 
     fn value_index(&self, value: Value) -> Result<u8, String> {
@@ -154,9 +235,25 @@ impl Step<'_, '_> {
 }
 
 struct TypedRole<H: VotingHandlers> {
-    config: H::Config,
+    config: VotingConfig<H::Config>,
     mutation: Mutation,
     receives: fn(&H::Message) -> bool,
+}
+
+/// An [`Event`] with its typed data.
+enum HandlerEvent<H: VotingHandlers> {
+    Boot,
+    Input(Value),
+    Timer(H::Timer),
+    Message(H::Message),
+}
+
+/// Runs code of the protocol.
+pub(super) fn run_handler(handler: impl FnOnce()) -> Result<(), String> {
+    if dialogue::run_as(Running::Handler, || run_with_opaque_ballots(handler)) {
+        return Err(READS_BALLOT.into());
+    }
+    Ok(())
 }
 
 /// The state of the handlers, and the names of the sets of voters that are not empty.
@@ -182,49 +279,60 @@ fn memory_text<H: VotingHandlers>((handlers, tallies): &Memory<H>) -> String {
 }
 
 impl<H: VotingHandlers> TypedRole<H> {
-    /// Calls the handler of the event, and returns the state after it.
+    /// Returns the call of the handler of an event, which gives the state after it.
     fn call(
         &self,
         state: Option<H>,
         event: &Event,
         shared: &Shared,
-        recorder: &mut Recorder<'_, '_, H>,
-    ) -> H {
-        let has_sender = matches!(event, Event::Message(_));
-        let cx = &mut VotingContext { config: &self.config, host: recorder, has_sender };
-        let Some(mut state) = state else { return H::start(cx) };
-
-        match event {
-            Event::Boot => unreachable!("a process that boots has no state"),
-            Event::Input(value) => state.on_input(Value((*value).into()), cx),
+    ) -> impl FnOnce(&mut Recorder<'_, H>) -> H {
+        const ONE_TYPE: &str = "all roles have one type";
+        let event: HandlerEvent<H> = match event {
+            Event::Boot => HandlerEvent::Boot,
+            Event::Input(value) => HandlerEvent::Input(Value((*value).into())),
             Event::Timer(variable) => {
                 let id = Datum { pattern: shared.timers[variable], ..Datum::default() };
-                state.on_timer(shared.patterns.data(&id).expect("all roles have one type"), cx);
+                HandlerEvent::Timer(shared.patterns.data(&id).expect(ONE_TYPE))
             }
             Event::Message(datum) => {
-                state.on_message(shared.patterns.data(datum).expect("all roles have one type"), cx);
+                HandlerEvent::Message(shared.patterns.data(datum).expect(ONE_TYPE))
             }
+        };
+
+        move |recorder| {
+            let has_sender = matches!(event, HandlerEvent::Message(_));
+            let config = &self.config.of_handlers;
+            let cx = &mut VotingContext { config, host: recorder, has_sender };
+            let Some(mut state) = state else { return H::start(cx) };
+
+            match event {
+                HandlerEvent::Boot => unreachable!("a process that boots has no state"),
+                HandlerEvent::Input(value) => state.on_input(value, cx),
+                HandlerEvent::Timer(timer) => state.on_timer(timer, cx),
+                HandlerEvent::Message(message) => state.on_message(message, cx),
+            }
+            state
         }
-        state
     }
 
     /// Sets or cancels a timer, which becomes a variable if it is none yet.
-    fn write_timer(
-        mut timer: H::Timer,
-        is_set: bool,
-        step: &mut Step<'_, '_>,
-    ) -> Result<(), String> {
+    fn write_timer(mut timer: H::Timer, is_set: bool, step: &mut Step<'_>) -> Result<(), String> {
         if !ballots_in(|by| timer.rename(by)).is_empty() {
             return Err("the id of a timer has a ballot; use one id, and set it again".into());
         }
 
         let shared = &mut *step.shared;
-        let running = shared.patterns.datum(timer, |timer| humanise(timer, &value_name))?;
+        let Parts { datum: running, count, .. } =
+            shared.patterns.with_slots(timer, |timer| humanise(timer, &value_name), None)?;
+        if count > 0 {
+            return Err("the id of a timer has a name, an index or a command; use one id".into());
+        }
 
         let known = shared.timers.iter().find(|(_, id)| **id == running.pattern);
         let variable = known.map_or(shared.variables.len(), |(variable, _)| *variable);
         if variable == shared.variables.len() {
-            let name = format!("timer {}", shared.patterns.describe(running.pattern, &[]));
+            let name =
+                format!("timer {}", shared.patterns.describe(running.pattern, &[], &[], &[]));
             let timer = Variable { name, kind: VariableKind::Timer, initial: shared.nothing };
             shared.variables.push(timer);
             shared.timers.insert(variable, running.pattern);
@@ -236,13 +344,52 @@ impl<H: VotingHandlers> TypedRole<H> {
     }
 }
 
+/// Writes the disk after each record of a step. A crash may come after any of them.
+fn write_disks<H: VotingHandlers>(
+    variable: usize,
+    disks: Vec<H::Stable>,
+    step: &mut Step<'_>,
+) -> Result<(), String> {
+    for disk in disks {
+        let variables = &step.shared.variables;
+        let mut stored = step.effects.writes.clone();
+        stored.retain(|(variable, _)| variables[*variable].kind == VariableKind::Durable);
+        if !stored.is_empty() {
+            step.effects.partial_writes.push(stored);
+        }
+
+        let changed_log = H::Problem::log(&disk).filter(|log| log.unread().is_none());
+        step.effects.logs.extend(changed_log.map(|log| log.handle()));
+        step.write_disk(variable, disk)?;
+        if step.shared.has_first_leader {
+            first_leader::write_standing(Standing::Forgotten, step)?;
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a message or a disk that has a set of votes or a table.
+fn without_voters(datum: Datum) -> Result<Datum, String> {
+    if !datum.voters.is_empty() {
+        return Err("votes or a table of indices are stored or sent; keep them in memory".into());
+    }
+    Ok(datum)
+}
+
 impl<H: VotingHandlers> Role for TypedRole<H> {
     fn declare(&self, shared: &mut Shared) -> Result<(), String> {
         let path = core::any::type_name::<H>();
         let without_generics = path.split('<').next().unwrap_or(path);
         let role = without_generics.rsplit("::").next().unwrap_or(path);
 
+        if !self.config.is_anonymous {
+            return Err("with these settings its handlers are not anonymous".into());
+        }
+
+        // No step is running that could give handles to an empty log, so that stays real.
+        let has_symbols = core::mem::take(&mut shared.patterns.has_symbols);
         let blank = shared.patterns.datum(H::Stable::default(), fields_text)?;
+        shared.patterns.has_symbols = has_symbols;
         if !blank.ballots.is_empty() {
             return Err(format!("the stable storage of {role} has a ballot before the first boot"));
         }
@@ -253,40 +400,74 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
         ] {
             shared.variables.push(Variable { name, kind, initial });
         }
+
+        if shared.has_log {
+            for (place, kind) in
+                [("memory", VariableKind::Volatile), ("disk", VariableKind::Durable)]
+            {
+                for slot in 1..=SLOTS {
+                    let name = format!("{place} of {role}, apart {slot}");
+                    shared.variables.push(Variable { name, kind, initial: shared.nothing });
+                }
+            }
+            let (name, kind) = ("next input".into(), VariableKind::Timer);
+            shared.variables.push(Variable { name, kind, initial: shared.nothing });
+        }
+        if H::first_storage(Name::default(), epoch_of(ballot_of(1))).is_some() {
+            if !shared.has_log {
+                return Err("it has a first storage, which needs the problem ReplicatedLog".into());
+            }
+            shared.has_first_leader = true;
+            first_leader::declare(shared);
+        }
         Ok(())
     }
 
     fn receives(&self, message: &Datum, shared: &Shared) -> Result<bool, String> {
         let message = shared.patterns.data(message).expect("all roles have one type");
         let mut is_received = false;
-        if run_with_opaque_ballots(|| is_received = (self.receives)(&message)) {
-            return Err(READS_BALLOT.into());
-        }
+        run_handler(|| is_received = (self.receives)(&message))?;
         Ok(is_received)
     }
 
-    fn run(&self, index: usize, step: &mut Step<'_, '_>) -> Result<(), String> {
-        let (memory_variable, disk_variable) = (2 * index, 2 * index + 1);
-
-        // 1. The handler can read all of its memory, so the step asks for that first.
-        let mut memory = None;
-        if *step.event != Event::Boot {
-            let Some(content) = step.dialogue.content(memory_variable) else { return Ok(()) };
-            memory = Some(content);
+    fn run(&self, index: usize, step: &mut Step<'_>) -> Result<(), String> {
+        let (memory_variable, disk_variable) = (MEMORY + 2 * index, DISK + 2 * index);
+        let mut event = step.event.clone();
+        if step.shared.has_first_leader {
+            let Some(of_handlers) = first_leader::intercept::<H>(step)? else { return Ok(()) };
+            event = of_handlers;
         }
 
+        if step.shared.has_log && matches!(event, Event::Boot | Event::Timer(NEXT_INPUT)) {
+            let running = step.shared.patterns.datum((), |()| "due".into())?;
+            step.write(NEXT_INPUT, running);
+            if event != Event::Boot {
+                let choice = Question::Choice(step.shared.domain.size.into());
+                event = Event::Input(dialogue::number(dialogue::ask(choice), 0) as u8);
+            }
+        }
+
+        // 1. The handler can read all of its memory, so the step asks for that first. Until its
+        // first boot, a process that takes part in an appointment has none.
         let patterns = &step.shared.patterns;
         let (mut state, mut registers) = (None, BTreeMap::new());
-        if let Some(memory) = memory {
-            let (handlers, tallies): Memory<H> = patterns.data(memory).expect("the process is up");
+        if event != Event::Boot {
+            let Some(memory) = dialogue::content(memory_variable) else { return Ok(()) };
+            let Some((handlers, tallies)) = patterns.data::<Memory<H>>(&memory) else {
+                assert!(step.shared.has_first_leader, "the process is up");
+                return Ok(());
+            };
+
+            // The registers of the fields come first.
+            let of_tallies = &memory.voters[memory.voters.len() - tallies.len()..];
             state = Some(handlers);
-            registers.extend(tallies.into_iter().zip(memory.voters.iter().copied()));
+            registers.extend(tallies.into_iter().zip(of_tallies.iter().copied()));
         }
 
         // 2. The handler runs.
         let mut recorder = Recorder::<H> {
-            dialogue: step.dialogue,
             mutation: self.mutation,
+            has_first_leader: step.shared.has_first_leader,
             registers,
             patterns,
             disk_variable,
@@ -295,55 +476,61 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             sends: Vec::new(),
             timers: Vec::new(),
             outputs: Vec::new(),
+            log_effects: Vec::new(),
         };
         let mut after = None;
-        if run_with_opaque_ballots(|| {
-            after = Some(self.call(state, step.event, step.shared, &mut recorder));
-        }) {
-            return Err(READS_BALLOT.into());
-        }
-        let Recorder { registers, disks, sends, timers, outputs, .. } = recorder;
-        if step.dialogue.interruption.get().is_some() {
+        let call = self.call(state, &event, step.shared);
+        run_handler(|| after = Some(call(&mut recorder)))?;
+        let Recorder { registers, disks, sends, timers, outputs, log_effects, .. } = recorder;
+        if dialogue::is_interrupted() {
             return Ok(());
         }
 
-        // 3. Its effects become data. A crash may come after any record.
-        let names = registers.keys().cloned().collect();
-        let new_memory: Memory<H> = (after.expect("the handler has returned"), names);
-        let mut new_memory = step.shared.patterns.datum(new_memory, memory_text)?;
-        new_memory.voters.extend(registers.values().copied());
-        step.write(memory_variable, new_memory);
-
-        for disk in disks {
-            let stored = Vec::from_iter(
-                step.effects
-                    .writes
-                    .iter()
-                    .filter(|(variable, _)| {
-                        step.shared.variables[*variable].kind == VariableKind::Durable
-                    })
-                    .cloned(),
+        if step.shared.has_log && !registers.is_empty() {
+            return Err(
+                "a handler with a log uses cx.voters; count in a field of type Votes".into()
             );
-            if !stored.is_empty() {
-                step.effects.partial_writes.push(stored);
-            }
-            let disk = step.shared.patterns.datum(disk, fields_text)?;
-            step.write(disk_variable, disk);
         }
 
+        // 3. Its effects become data.
+        let names = registers.keys().cloned().collect();
+        let new_memory: Memory<H> = (after.expect("the handler has returned"), names);
+        let mut parts =
+            step.shared.patterns.with_slots(new_memory, memory_text, Some(OF_MEMORY))?;
+        parts.datum.voters.extend(registers.values().copied());
+        step.write_parts(memory_variable, parts);
+        write_disks::<H>(disk_variable, disks, step)?;
+
+        // A label may leave out a field, or need the real data of one.
+        let text: fn(&H::Message) -> String = if step.shared.has_log {
+            |message| Term::exact(message).text(Style::Full, &value_name)
+        } else {
+            |message| message.label(&value_name)
+        };
         for (audience, message) in sends {
-            let datum =
-                step.shared.patterns.datum(message, |message| message.label(&value_name))?;
-            step.effects.sends.push((audience, datum));
+            let datum = step.shared.patterns.datum(message, text)?;
+            step.effects.sends.push((audience, without_voters(datum)?));
         }
         for (timer, is_set) in timers {
             Self::write_timer(timer, is_set, step)?;
         }
+
         for output in &outputs {
-            if let Some(value) = H::Problem::decision(output) {
+            if step.shared.has_log {
+                return Err("a handler makes an output itself; use lead, commit and apply".into());
+            } else if let Some(value) = H::Problem::decision(output) {
                 step.effects.decisions.push(step.value_index(value)?);
             } else if let Some((ballot, value)) = H::Problem::vote(output) {
                 step.effects.votes.push((number_of(ballot), step.value_index(value)?));
+            }
+        }
+        for effect in log_effects {
+            match effect {
+                LogEffect::Lead(term, log) => {
+                    step.effects.leads.push((term, 0));
+                    step.effects.logs.push(log);
+                }
+                LogEffect::Commit(commit) => step.effects.commits.push(commit),
             }
         }
         Ok(())
@@ -354,6 +541,9 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
 #[derive(Clone, quorate_kernel::Data)]
 struct Nothing;
 
+#[derive(Clone, quorate_kernel::Data)]
+struct Slot;
+
 struct RustMachine {
     roles: Vec<Box<dyn Role>>,
     shared: Shared,
@@ -361,15 +551,35 @@ struct RustMachine {
 }
 
 impl RustMachine {
-    fn new(Roles(roles): Roles, domain: Domain, catch: Catch) -> Result<Self, String> {
+    fn new(
+        Roles(roles): Roles,
+        domain: Domain,
+        has_log: bool,
+        catch: Catch,
+    ) -> Result<Self, String> {
+        if has_log && roles.len() > 1 {
+            return Err("it is a composition, and a process with a log has one part".into());
+        }
         if u8::try_from(domain.values().count()).is_err() {
             return Err("it has too many values".into());
         }
 
         let mut patterns = Patterns::default();
         let nothing = patterns.datum(Nothing, |_| String::new())?.pattern;
-        let mut shared =
-            Shared { patterns, variables: Vec::new(), timers: BTreeMap::new(), nothing, domain };
+        let slot =
+            patterns.datum(Slot, |_| Opaque::<u64>::of(Meaning::Handle(0)).to_string())?.pattern;
+        patterns.has_symbols = has_log;
+        let mut shared = Shared {
+            patterns,
+            variables: Vec::new(),
+            timers: BTreeMap::new(),
+            nothing,
+            slot,
+            ends_of_slots: BTreeMap::new(),
+            domain,
+            has_log,
+            has_first_leader: false,
+        };
         for role in &roles {
             role.declare(&mut shared)?;
         }
@@ -378,7 +588,7 @@ impl RustMachine {
 }
 
 /// Gives an event to the roles that a [`Composition`] gives it to, in the same order.
-fn dispatch(roles: &[Box<dyn Role>], step: &mut Step<'_, '_>) -> Result<(), String> {
+fn dispatch(roles: &[Box<dyn Role>], step: &mut Step<'_>) -> Result<(), String> {
     match step.event {
         Event::Boot => {
             for (index, role) in roles.iter().enumerate().rev() {
@@ -388,12 +598,12 @@ fn dispatch(roles: &[Box<dyn Role>], step: &mut Step<'_, '_>) -> Result<(), Stri
         }
         Event::Input(_) | Event::Timer(_) => roles[0].run(0, step),
         Event::Message(message) => {
-            for (index, role) in roles.iter().enumerate().rev() {
+            for (index, role) in roles.iter().enumerate().skip(1).rev() {
                 if role.receives(message, step.shared)? {
                     return role.run(index, step);
                 }
             }
-            unreachable!("the first role takes all that is left")
+            roles[0].run(0, step)
         }
     }
 }
@@ -404,34 +614,43 @@ impl Machine for RustMachine {
     }
 
     fn value_count(&self) -> u8 {
-        self.shared.domain.values().count() as u8
+        if self.shared.has_log { 0 } else { self.shared.domain.values().count() as u8 }
+    }
+
+    fn has_log(&self) -> bool {
+        self.shared.has_log
+    }
+
+    fn own_requirements(&self) -> Vec<OwnRequirement> {
+        reported(self.shared.has_log).collect()
     }
 
     fn run(&mut self, event: &Event, answers: &[Answer]) -> Reply {
-        let dialogue = Dialogue::new(answers);
-        let mut step = Step {
-            event,
-            shared: &mut self.shared,
-            dialogue: &dialogue,
-            effects: Effects::default(),
-        };
+        dialogue::begin(answers, self.shared.has_log);
+        let mut step = Step { event, shared: &mut self.shared, effects: Effects::default() };
 
         let panic = (self.catch)(&mut || {
             if let Err(why) = dispatch(&self.roles, &mut step) {
-                step.dialogue.refuse(why);
+                dialogue::refuse(why);
             }
         });
 
         // What has happened after an interruption rests on guesses.
         let effects = step.effects;
-        match (dialogue.interruption.into_inner(), panic) {
+        match (dialogue::end(), panic) {
             (Some(reply), _) => reply,
             (None, Err(text)) => Reply::Fails(text),
             (None, Ok(())) => Reply::Done(effects),
         }
     }
 
-    fn describe(&mut self, pattern: Pattern, ballots: &[&str], _: &[bool], _: &[String]) -> String {
-        self.shared.patterns.describe(pattern, ballots)
+    fn describe(
+        &mut self,
+        pattern: Pattern,
+        ballots: &[&str],
+        names: &[bool],
+        logs: &[String],
+    ) -> String {
+        self.shared.patterns.describe(pattern, ballots, names, logs)
     }
 }

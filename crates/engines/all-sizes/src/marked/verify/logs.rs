@@ -3,21 +3,28 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
+use rustc_hash::FxHashSet;
+
 use super::closure::{Assumptions, explore};
 use super::open_world::{OpenWorld, Reaching, moves, unmarked};
-use super::rules::{Ending, Move, Rules};
+use super::rules::{Arrow, Ending, Move, Rules};
 use super::voters::Use;
 use crate::marked::log_classes::{Chain, Length};
 
 /// Checks that no handler fails, and with `forbids_disagreement` also the agreement of the logs.
-pub(super) fn check(rules: &Rules, forbids_disagreement: bool) -> Result<(), String> {
+/// Leader completeness rests on that.
+pub(super) fn check(
+    rules: &Rules,
+    forbids_disagreement: bool,
+    has_complete_leaders: bool,
+) -> Result<(), String> {
     if rules.moves.items.iter().any(|step| step.ending == Ending::Failure) {
         return Err("a handler can fail".into());
     }
 
     let open = OpenWorld::new(rules, unmarked(false, &|_, _| false));
     check_entries(&open)?;
-    if forbids_disagreement { check_agreement(&open) } else { Ok(()) }
+    if forbids_disagreement { check_agreement(&open, has_complete_leaders) } else { Ok(()) }
 }
 
 /// Lemma 6. Checks that a term and an index name at most one entry.
@@ -39,7 +46,7 @@ fn check_entries(open: &OpenWorld<'_>) -> Result<(), String> {
 }
 
 /// Checks that no two outputs differ at any index.
-fn check_agreement(open: &OpenWorld<'_>) -> Result<(), String> {
+fn check_agreement(open: &OpenWorld<'_>, has_complete_leaders: bool) -> Result<(), String> {
     // Lemma 7.
     let rules = open.rules;
     let without_decisive =
@@ -69,11 +76,40 @@ fn check_agreement(open: &OpenWorld<'_>) -> Result<(), String> {
         let copies = open.marked(&rules.arithmetic.thresholds[threshold], Some(deeds));
 
         let quorums = [Some(&copies), election.as_ref()];
-        let possible =
-            moves(rules, Assumptions { quorums, duty_of_owner: duty.as_ref(), ..assumed });
-        let mut outputs = possible.iter().flat_map(|step| &step.log_use.outputs);
+        let mut possible = FxHashSet::default();
+        let case = Assumptions { quorums, duty_of_owner: duty.as_ref(), ..assumed };
+        explore(rules, case, |action, _| _ = possible.insert((action.from, action.arrow)));
+
+        let mut outputs =
+            possible.iter().flat_map(|(_, arrow)| &rules.step(*arrow).log_use.outputs);
         if outputs.any(|chain| chain.fork == Some(Length::Short)) {
             return Err("two different entries can be applied in one slot".into());
+        }
+        if has_complete_leaders {
+            check_leaders(rules, &possible)?;
+        }
+    }
+    Ok(())
+}
+
+/// Checks that whoever leads a term after one in which k entries are committed has those from then
+/// on. `possible` has each arrow of a case, with the state that it leaves.
+fn check_leaders(rules: &Rules, possible: &FxHashSet<(usize, Arrow)>) -> Result<(), String> {
+    let mut has_led = vec![false; rules.arrows.len()];
+    let mut has_grown = true;
+    while std::mem::take(&mut has_grown) {
+        for &(from, arrow) in possible {
+            let step = rules.step(arrow);
+            if step.log_use.has_early_output {
+                return Err("an entry can be committed in a term before its quorum".into());
+            }
+
+            if has_led[from] || step.leads.iter().any(|(term, _)| *term > Some(Ordering::Equal)) {
+                if step.log_use.lacks_entry {
+                    return Err("a later leader can lack a committed entry".into());
+                }
+                has_grown |= !std::mem::replace(&mut has_led[arrow.to], true);
+            }
         }
     }
     Ok(())

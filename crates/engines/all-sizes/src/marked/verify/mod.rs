@@ -53,9 +53,18 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     // A requirement of the protocol's own may have the name of a standard one, and then replaces
     // it.
     let (mut standard, mut leaderships) = (Vec::new(), Vec::new());
+    let mut has_complete_leaders = false;
     for name in &theorem.requirements {
         match (0..).zip(&own).find(|(_, own)| own.name == *name) {
             Some((index, own)) if own.claim == Claim::OneLeader => leaderships.push(index),
+            Some((_, own)) if has_log && own.claim == Claim::UniqueEntries => {}
+            Some((_, own)) if has_log && own.claim == Claim::CompleteLeaders => {
+                standard.push(LOG_AGREEMENT);
+                has_complete_leaders = true;
+            }
+            Some((_, own)) if !has_log && own.claim != Claim::Agreement => {
+                return Err(format!("{name} is about a log, and not values"));
+            }
             Some(_) if has_log => return Err(format!("{name} is about values, and not a log")),
             Some(_) => standard.push(AGREEMENT[0]),
             None if known.contains(&name.as_str()) => standard.push(name),
@@ -71,7 +80,7 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     // No rule follows a failure, so any requirement would hold vacuously after one.
     if has_log {
         merging::merge_arrows(&mut rules);
-        logs::check(&rules, claims(&[LOG_AGREEMENT]))?;
+        logs::check(&rules, claims(&[LOG_AGREEMENT]), has_complete_leaders)?;
     } else {
         safety::check_decisions(&rules, &certificate.decisive, claims(&AGREEMENT))?;
     }

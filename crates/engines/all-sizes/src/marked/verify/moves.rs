@@ -304,6 +304,14 @@ impl<'r, 'a> Run<'r, 'a> {
                     Some(path.chain(commit.chain)?).filter(|chain| chain.length != Length::Short);
                 step.log_use.outputs.extend(chain);
                 step.log_use.decisive.extend(chain.filter(|_| commit.is_decisive));
+                if let (Some(_), Some(rank)) = (chain, commit.term) {
+                    step.log_use.has_early_output |= numbers.ballot(rank)? < path.c;
+                }
+            }
+            for &log in &effects.logs {
+                let log = path.chain(log)?;
+                step.log_use.lacks_entry |=
+                    log.length == Length::Short || log.fork == Some(Length::Short);
             }
             for &(rank, value) in &effects.votes {
                 self.builder.rules.has_vote_without_ballot |= rank == 0;

@@ -118,6 +118,11 @@ pub(super) struct LogUse {
     pub(super) decisive: Few<Chain>,
     /// The result of each append that may have the term and the index of the last entry of L.
     pub(super) rivals: Few<Chain>,
+    /// Whether one of the outputs is reported in a term below c.
+    pub(super) has_early_output: bool,
+    /// Whether the process has a log, after a record or as it leads, that shares fewer than k
+    /// entries with L.
+    pub(super) lacks_entry: bool,
 }
 
 /// What a step needs and does, whatever the rest of its state is.

@@ -2,26 +2,23 @@
 
 use alloc::format;
 use alloc::string::String;
-use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::fmt::Debug;
 
-use quorate_kernel::{
-    Data, Domain, Epoch, Notation, Process, ProcessSet, Reflect, Renamed, Stable, Term, Value,
+use quorate_kernel::{Data, Epoch, ProcessSet, Reflect, Renamed, Stable, Value};
+use quorate_threshold::Threshold;
+use quorate_threshold::voting::{
+    Command, Edit, Entries, Index, Log, Name, Outbox, Payload, Slice, WithLog,
 };
-use quorate_problems::{EntrySummary, LogOutput, LogPosition, Membership};
 
 use crate::log::raft::ScriptedMembershipChange;
 
 /// The immutable configuration of minimal Raft.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The values that commands may carry.
-    pub domain: Domain,
-    /// The process that leads in term 1.
-    pub leader: Process,
-    /// The processes in the initial cluster configuration.
-    pub members: ProcessSet,
+    /// The processes in the initial cluster configuration, or `None` if all are members for ever.
+    pub members: Option<ProcessSet>,
+    /// The size of a quorum of those permanent members.
+    pub majority: Threshold,
     /// True if a quorum needs a majority of every cluster configuration from the last committed one
     /// on, and not only of the latest.
     pub majority_of_each: bool,
@@ -37,88 +34,6 @@ pub struct Config {
     pub heartbeat_interval_ticks: u64,
 }
 
-/// The content of a log entry.
-#[derive(Clone, Data)]
-pub enum EntryPayload {
-    /// A no-op log entry, which has no effect when applied.
-    Noop,
-    /// A log entry with a client command: its client, the client's sequence number (from 1), and
-    /// its value.
-    Command(Process, u16, Value),
-    /// A log entry with a new cluster configuration: the set of voting members.
-    Members(ProcessSet),
-}
-
-/// An entry of the log, with the term of the leader that made it.
-#[derive(Clone, Data)]
-#[data(notation)]
-pub struct LogEntry {
-    /// The term of the leader that created the entry.
-    pub term: Epoch,
-    /// The content of the log entry: a no-op, a client command or a cluster configuration.
-    pub item: EntryPayload,
-}
-
-impl Notation for LogEntry {
-    fn notation(&self) -> Term {
-        match &self.item {
-            EntryPayload::Noop => Term::shown(&self.term),
-            EntryPayload::Command(_, _, value) => Term::phrase("{}:{}", &[&self.term, value]),
-            EntryPayload::Members(members) => {
-                Term::phrase("{}:members {}", &[&self.term, &Term::words(format_members(members))])
-            }
-        }
-    }
-}
-
-/// Formats a set of processes as a space-separated list.
-fn format_members(members: &ProcessSet) -> String {
-    let names: Vec<String> = members.iter().map(|p| format!("{p}")).collect();
-    names.join(" ")
-}
-
-impl LogEntry {
-    /// Returns the summary of this log entry (term, kind, client and sequence number) by which the
-    /// safety monitors compare different logs.
-    pub(super) fn summary(&self) -> EntrySummary {
-        let summary = EntrySummary::of(self.term);
-        match &self.item {
-            EntryPayload::Noop => summary,
-            EntryPayload::Command(client, number, _) => {
-                EntrySummary { client: *client, first: u64::from(*number), count: 1, ..summary }
-            }
-            EntryPayload::Members(_) => EntrySummary { members: true, ..summary },
-        }
-    }
-
-    /// Returns the output that reports this entry as applied in `slot`.
-    pub(super) fn to_output(&self, slot: u64) -> LogOutput {
-        match &self.item {
-            EntryPayload::Noop => LogOutput::Noop { slot },
-            EntryPayload::Command(client, number, value) => LogOutput::Command {
-                slot,
-                client: *client,
-                number: u64::from(*number),
-                payload: *value,
-            },
-            EntryPayload::Members(members) => {
-                let voters = members.iter().collect();
-                let members = Arc::new(Membership { voters, ..Membership::default() });
-                LogOutput::Members { slot, members }
-            }
-        }
-    }
-
-    /// Formats the entry for a message label.
-    pub(super) fn show(&self, name: &dyn Fn(Value) -> String) -> String {
-        match &self.item {
-            EntryPayload::Noop => "no-op".into(),
-            EntryPayload::Command(_, _, value) => name(*value),
-            EntryPayload::Members(members) => format!("members {}", format_members(members)),
-        }
-    }
-}
-
 /// The term and index of a log entry. Indices start at 1, and both fields are 0 for an empty log.
 #[derive(Clone, Copy, Default, Data)]
 pub struct LogId {
@@ -126,13 +41,7 @@ pub struct LogId {
     /// to date (5.4.1).
     pub term: Epoch,
     /// The entry's index in the log, from 1; 0 for an empty log.
-    pub index: u64,
-}
-
-impl From<LogId> for LogPosition {
-    fn from(id: LogId) -> Self {
-        Self::new(id.index, id.term)
-    }
+    pub index: Index,
 }
 
 /// The state in stable storage, which survives a crash.
@@ -141,60 +50,32 @@ pub struct Durable {
     /// The latest Raft term that this server has seen (currentTerm).
     pub term: Epoch,
     /// The candidate that this server voted for in the current term, if any.
-    pub vote: Option<Process>,
+    pub vote: Option<Name>,
     /// The server's Raft log entries, from index 1 on.
-    pub log: Vec<LogEntry>,
+    pub log: Log,
     /// The commands submitted to this process, in order.
-    pub own_commands: Vec<Value>,
-    /// True once this process has taken its role as first leader, so that it does not resume that
-    /// role after a restart.
-    pub led: bool,
+    pub own_commands: Outbox,
+    /// True once there is a record. The first leader then does not lead again after a restart.
+    pub used: bool,
 }
 
 impl Durable {
-    /// Returns the id of the entry at `index`, or `None` if the log is shorter.
-    pub(super) fn log_id(&self, index: u64) -> Option<LogId> {
-        let Some(before) = index.checked_sub(1) else { return Some(LogId::default()) };
-        let entry = self.log.get(usize::try_from(before).ok()?)?;
-        Some(LogId { term: entry.term, index })
-    }
-
     /// Returns the term and index of the last log entry.
     pub(super) fn last(&self) -> LogId {
-        self.log_id(self.log.len() as u64).unwrap_or_default()
+        LogId { term: self.log.last_term(), index: self.log.last_index() }
     }
 
-    /// Returns this process's commands that are not in the log up to index `through`, with their
-    /// sequence numbers.
-    pub(super) fn unlogged_commands(&self, me: Process, through: u64) -> Vec<(u16, Value)> {
-        let all = (1..).zip(self.own_commands.iter().copied());
-        all.filter(|(number, _)| !self.has(me, *number, through)).collect()
+    /// Returns the id of the entry at `index`, or `None` if the log is shorter.
+    pub(super) fn log_id(&self, index: Index) -> Option<LogId> {
+        self.log.term_at(index).map(|term| LogId { term, index })
     }
 
-    /// Returns true if the client's command `number` is in the log up to index `through`.
-    pub(super) fn has(&self, client: Process, number: u16, through: u64) -> bool {
-        self.log.iter().zip(1..=through).any(|(entry, _)| match entry.item {
-            EntryPayload::Command(entry_client, entry_number, _) => {
-                (entry_client, entry_number) == (client, number)
-            }
-            _ => false,
+    /// Returns each configuration in the log up to index `through`, with the index of its entry.
+    pub(super) fn configurations(&self, through: u64) -> impl Iterator<Item = (u64, &ProcessSet)> {
+        (1..=through).zip(self.log.real()).filter_map(|(index, entry)| match &entry.item {
+            Payload::Members(members) => Some((index, members)),
+            Payload::Noop | Payload::Command(..) => None,
         })
-    }
-
-    /// Returns true if `number` is the client's first command that is not in the log.
-    pub(super) fn is_next(&self, client: Process, number: u16) -> bool {
-        let has = |number| self.has(client, number, u64::MAX);
-        !has(number) && (number <= 1 || has(number - 1))
-    }
-
-    /// Returns the latest configuration in the log up to index `through`, with the index of its
-    /// entry.
-    pub(super) fn members(&self, through: u64) -> Option<(u64, &ProcessSet)> {
-        let all = (1..=through).zip(&self.log).filter_map(|(index, entry)| match &entry.item {
-            EntryPayload::Members(members) => Some((index, members)),
-            _ => None,
-        });
-        all.last()
     }
 }
 
@@ -202,9 +83,9 @@ impl Durable {
 #[derive(Clone, Data)]
 pub enum Record {
     /// Disk record that stores the current term and the candidate voted for in it.
-    Term(Epoch, Option<Process>),
-    /// Disk record that replaces all log entries after the given index with the given ones.
-    Log(u64, Vec<LogEntry>),
+    Term(Epoch, Option<Name>),
+    /// Disk record that replaces all log entries after an index with others.
+    Log(Edit),
     /// Disk record that stores a command submitted to this process.
     OwnCommand(Value),
     /// Disk record that notes that this process has acted as the initial leader, so that it does
@@ -216,19 +97,27 @@ impl Stable for Durable {
     type Record = Record;
 
     fn apply(&mut self, record: &Record) {
+        self.used = true;
         match record {
             Record::Term(term, vote) => (self.term, self.vote) = (*term, *vote),
-            Record::Log(after, entries) => {
-                self.log.truncate(usize::try_from(*after).unwrap_or(usize::MAX));
-                self.log.extend_from_slice(entries);
-            }
+            Record::Log(edit) => self.log.apply(edit),
             Record::OwnCommand(value) => self.own_commands.push(*value),
-            Record::Led => self.led = true,
+            Record::Led => {}
         }
     }
 
     fn log_length(&self) -> usize {
-        self.log.len()
+        self.log.real().len()
+    }
+}
+
+impl WithLog for Durable {
+    fn log(&self) -> &Log {
+        &self.log
+    }
+
+    fn record_of(edit: Edit) -> Record {
+        Record::Log(edit)
     }
 }
 
@@ -238,25 +127,25 @@ impl Stable for Durable {
 pub enum Message {
     /// A candidate's request for a vote, with the id of its last log entry.
     RequestVote(Epoch, LogId),
-    /// Message that grants the sender's vote to a candidate in the given term.
-    Vote(Epoch),
-    /// AppendEntries: the id of the preceding entry, the new entries, and the leader's commit
+    /// Message that grants the sender's vote to a candidate in the given term. It repeats the id of
+    /// the request, which lets a proof for all terms relate a vote to the log that it is for.
+    Vote(Epoch, LogId),
+    /// AppendEntries: the new entries with the id of the preceding one, and the leader's commit
     /// index.
-    Append(Epoch, LogId, Vec<LogEntry>, u64),
+    Append(Epoch, Entries, Index),
     /// A follower's acknowledgement of AppendEntries: its term, and the index up to which its log
     /// matches the leader's.
-    Accepted(Epoch, u64),
+    Accepted(Epoch, Index),
     /// A follower's rejection of AppendEntries after a failed consistency check: its term, and the
     /// highest index at which the logs may match.
-    Rejected(Epoch, u64),
+    Rejected(Epoch, Index),
     /// Asks a follower to confirm the sender's leadership, for the read with this number.
     ConfirmLeader(Epoch, u16),
     /// A follower's reply that the receiver is still the leader of this term, for the read with
     /// this number.
     LeaderConfirmed(Epoch, u16),
-    /// Message that forwards a client command to the leader, with the sender's sequence number for
-    /// it.
-    Forward(u16, Value),
+    /// Message that forwards a client command to the leader.
+    Forward(Command),
 }
 
 impl quorate_kernel::Message for Message {
@@ -268,10 +157,11 @@ impl quorate_kernel::Message for Message {
                     last.index, last.term
                 )
             }
-            Self::Vote(term) => format!("vote (term {term})"),
-            Self::Append(term, before, entries, commit) => {
+            Self::Vote(term, _) => format!("vote (term {term})"),
+            Self::Append(term, entries, commit) => {
+                let Slice { previous_index, entries, .. } = entries.real();
                 let all: Vec<String> = entries.iter().map(|entry| entry.show(name)).collect();
-                let first = before.index + 1;
+                let first = previous_index + 1;
                 let all = match all.is_empty() {
                     true => "no entries".into(),
                     false => format!("entry {first} = {}", all.join(", ")),
@@ -284,7 +174,7 @@ impl quorate_kernel::Message for Message {
             Self::LeaderConfirmed(term, read) => {
                 format!("leader confirmed (term {term}, read {read})")
             }
-            Self::Forward(_, value) => format!("command {}", name(*value)),
+            Self::Forward(command) => format!("command {}", name(command.real().value)),
         }
     }
 }

@@ -12,29 +12,38 @@
 //! What differs: a run starts with p0 as the leader of term 1. A leader has no nextIndex: it sends
 //! each entry once, and a heartbeat carries all entries that the follower has not acknowledged. A
 //! new leader resends its last entry instead of an empty message. It appends a no-op, at the next
-//! heartbeat, only if something waits for an entry of its term. There is no PreVote and there are
-//! no snapshots.
+//! heartbeat, only if something waits for an entry of its term. A vote repeats the last term and
+//! index of its request. There is no PreVote and there are no snapshots.
+//!
+//! With fixed members and without reads, the handlers are anonymous, and are proved for all sizes.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
+use alloc::string::String;
 use alloc::sync::Arc;
-use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::log::raft::{ScriptedMembershipChange, changes};
-use crate::log::{SAFETY_REQUIREMENTS, safety_claims};
-use alloc::string::String;
 use quorate_kernel::{
-    Ballot, Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Epoch, Faults, Figure,
-    FirstBallot, Group, Lemma, Links, Parameter, Process, ProcessSet, ProofBounds, Protocol,
-    Request, Setup, Snapshot, Timing, Value, mutants, rules,
+    Ballot, Bound, Claim, Data, DefaultSearch, Description, Epoch, Faults, Figure, Group, Lemma,
+    Links, Parameter, Process, ProcessSet, ProofBounds, Request, Setup, Snapshot, Timing, Value,
+    mutants, rules,
 };
 use quorate_problems::{LogOutput, LogRequest, Membership, MembershipChange, ReplicatedLog};
+use quorate_threshold::Threshold;
+use quorate_threshold::voting::{
+    Entries, Entry, Index, Indices, Name, NoVoters, Payload, ShownTerm, Slice, Votes, Voting,
+    VotingContext, VotingHandlers,
+};
+
+use self::members::{is_latest_member, is_member};
+use crate::log::raft::{ScriptedMembershipChange, changes};
+use crate::log::{SAFETY_REQUIREMENTS, safety_claims};
 
 mod data;
 mod leader;
+mod members;
 
-pub use data::{Config, Durable, EntryPayload, LogEntry, LogId, Message, Record, Timer};
+pub use data::{Config, Durable, LogId, Message, Record, Timer};
 
 rules! {
     TERM = "5.1": "If a message has a later term, then store that term, clear votedFor, and become \
@@ -136,7 +145,7 @@ pub enum Role {
     /// The server follows a leader, or waits for one.
     Follower,
     /// The server is a candidate. Holds the processes that have voted for it.
-    Candidate(ProcessSet),
+    Candidate(Votes),
     /// The server is the leader of the current term.
     Leader(LeaderState),
 }
@@ -145,7 +154,7 @@ pub enum Role {
 #[derive(Clone, Default, Data)]
 pub struct LeaderState {
     /// For each follower, the highest index at which its log is known to match the leader's.
-    pub match_index: BTreeMap<Process, u64>,
+    pub match_index: Indices,
     /// The unanswered reads, each with the processes that have confirmed the leadership since it
     /// arrived.
     pub reads: BTreeMap<u16, ProcessSet>,
@@ -153,59 +162,24 @@ pub struct LeaderState {
     pub pending_change: Option<MembershipChange>,
 }
 
-/// The state of one process of minimal Raft, which has only the rules that safety needs.
+/// Minimal Raft, which has only the rules that safety needs.
+pub type MinimalRaft = Voting<Node>;
+
+/// The state of one process of minimal Raft.
 #[derive(Clone, Data)]
-pub struct MinimalRaft {
+pub struct Node {
     role: Role,
     /// The current term, copied from stable storage for diagrams.
-    term: Epoch,
+    term: ShownTerm,
     /// The commit index. The last applied index, `applied`, lags behind it only under an injected
     /// bug.
-    commit: u64,
-    applied: u64,
+    commit: Index,
+    applied: Index,
     /// The number of reads requested at this process.
     reads: u16,
 }
 
-type Cx<'a> = Context<'a, MinimalRaft>;
-
-/// Returns the configurations that each need a majority, with their log indices, oldest first.
-fn active_configs<'c>(process: &MinimalRaft, cx: &'c Cx<'_>) -> Vec<(u64, &'c ProcessSet)> {
-    let known = if cx.has_mutation(WHEN_APPLIED) { process.applied } else { u64::MAX };
-    let mut all = vec![(0, &cx.config.members)];
-    for (entry, index) in cx.stable().log.iter().zip(1..=known) {
-        if let EntryPayload::Members(members) = &entry.item {
-            all.push((index, members));
-        }
-    }
-    let committed = all.iter().rposition(|(index, _)| *index <= process.commit).unwrap_or(0);
-    let first = if cx.config.majority_of_each { committed } else { all.len() - 1 };
-    all.split_off(first)
-}
-
-/// Returns true if this process is a member of the latest configuration up to log index `through`.
-fn is_member(through: u64, cx: &Cx<'_>) -> bool {
-    let members = cx.stable().members(through).map_or(&cx.config.members, |(_, members)| members);
-    members.contains(cx.me)
-}
-
-/// Returns true if `voters` contains a majority of every active configuration.
-fn is_quorum(process: &MinimalRaft, voters: &ProcessSet, cx: &Cx<'_>) -> bool {
-    let majority = |members: &ProcessSet| {
-        2 * members.iter().filter(|p| voters.contains(*p)).count() > members.len()
-    };
-    let active_configs = active_configs(process, cx);
-    if cx.has_mutation(UNION) {
-        return majority(&active_configs.iter().flat_map(|(_, members)| members.iter()).collect());
-    }
-    active_configs.iter().all(|(_, members)| majority(members))
-}
-
-/// Returns true if `voters` is a quorum, or would be one with one more process.
-fn is_nearly_quorum(process: &MinimalRaft, voters: &ProcessSet, cx: &Cx<'_>) -> bool {
-    let with = |other: Process| voters.iter().chain([other]).collect();
-    cx.group.processes().any(|other| is_quorum(process, &with(other), cx))
-}
+type Cx<'a> = VotingContext<'a, Node>;
 
 /// Returns true if every member that could win the next election has all entries that some process
 /// knows to be committed. This is leader completeness (5.4.3), stated between two terms.
@@ -216,13 +190,13 @@ fn has_leader_completeness(all: &[Snapshot<MinimalRaft>], members: &ProcessSet) 
     };
     disks().filter(could_win).all(|candidate| {
         all.iter().all(|(state, disk)| {
-            let committed = disk.log.get(..state.commit as usize);
-            committed.is_some_and(|entries| candidate.log.starts_with(entries))
+            let committed = disk.log.real().get(..*state.handlers().commit.real() as usize);
+            committed.is_some_and(|entries| candidate.log.real().starts_with(entries))
         })
     })
 }
 
-impl MinimalRaft {
+impl Node {
     /// Draws the role, the log, and the variables that figure 2 calls votedFor and matchIndex.
     fn draw(&self, cx: &Cx<'_>) {
         cx.draw("role", || match self.role {
@@ -230,40 +204,44 @@ impl MinimalRaft {
             Role::Candidate(_) => Figure::Role("candidate"),
             Role::Leader(_) => Figure::Leader("leader"),
         });
-        let entry = |it: &LogEntry| format!("term {}: {}", it.term, it.show(&Value::marked));
+        let entry = |it: &Entry| format!("term {}: {}", it.term, it.show(&Value::marked));
         cx.draw("log", || Figure::Log {
-            entries: cx.stable().log.iter().map(entry).collect(),
-            committed: self.commit as usize,
+            entries: cx.log().real().iter().map(entry).collect(),
+            committed: *self.commit.real() as usize,
         });
         cx.draw("(votedFor)", || {
             Figure::Text(cx.stable().vote.map_or("nobody".into(), |voted| format!("{voted}")))
         });
         cx.draw("(matchIndex)", || {
             let Role::Leader(leader) = &self.role else { return Figure::None };
-            let of = |other| format!("{other}: {}", leader.match_index.get(&other).unwrap_or(&0));
-            Figure::Text(Vec::from_iter(cx.group.others(cx.me).map(of)).join(", "))
+            let of = |other: Process| format!("{other}: {}", leader.match_index.get(other.into()));
+            let others = cx.real_group().others(*cx.me().real());
+            Figure::Text(Vec::from_iter(others.map(of)).join(", "))
         });
     }
 
     /// Sets the election timer to a random timeout.
     fn reset_election_timer(&self, cx: &mut Cx<'_>) {
-        let intervals = 3..=2 + 2 * u64::from(cx.group.n);
-        cx.set_timer_between(Timer::Election, intervals, cx.config.heartbeat_interval_ticks);
+        cx.set_timer_with_backoff_from(Timer::Election, 3, cx.config.heartbeat_interval_ticks);
     }
 
     /// Adopts a message's term if it is newer. Returns false if the message's term is stale.
     fn check_term(&mut self, term: Epoch, cx: &mut Cx<'_>) -> bool {
-        if term > self.term {
+        if term > cx.stable().term {
             cx.cite(TERM);
-            cx.persist(Record::Term(term, None));
-            self.term = term;
+            self.store_term(term, None, cx);
             if cx.has_mutation(STAYS_LEADER) && matches!(self.role, Role::Leader(_)) {
-                cx.output(LogOutput::leads(term));
+                cx.lead(term);
             } else {
                 self.follow(cx);
             }
         }
-        term == self.term
+        term == cx.stable().term
+    }
+
+    fn store_term(&mut self, term: Epoch, vote: Option<Name>, cx: &mut Cx<'_>) {
+        cx.persist(Record::Term(term, vote));
+        self.term = term.into();
     }
 
     fn follow(&mut self, cx: &mut Cx<'_>) {
@@ -281,26 +259,28 @@ impl MinimalRaft {
     fn campaign(&mut self, cx: &mut Cx<'_>) {
         self.reset_election_timer(cx);
         let was_member = !cx.has_mutation(EXCLUDED_NEVER_CAMPAIGNS) && is_member(self.commit, cx);
-        if !was_member && !is_member(u64::MAX, cx) {
+        if !was_member && !is_latest_member(cx) {
             return;
         }
+
         cx.cite(CAMPAIGN);
-        self.term = cx.epoch_above(self.term);
-        let vote = if cx.has_mutation(OWN_VOTE_UNSTORED) { None } else { Some(cx.me) };
-        cx.persist(Record::Term(self.term, vote));
-        self.role = Role::Candidate(ProcessSet::new());
+        let term = cx.epoch_above(cx.stable().term);
+        let vote = if cx.has_mutation(OWN_VOTE_UNSTORED) { None } else { Some(cx.me()) };
+        self.store_term(term, vote, cx);
+        self.role = Role::Candidate(Votes::default());
         self.draw(cx);
-        let last = cx.stable().last();
-        for other in cx.group.others(cx.me) {
-            cx.send(other, Message::RequestVote(self.term, last));
-        }
-        self.on_vote(cx.me, cx);
+        cx.send_to_others(Message::RequestVote(term, cx.stable().last()));
+        self.count_vote(cx.me(), cx);
     }
 
-    fn on_request_vote(&mut self, from: Process, last: LogId, cx: &mut Cx<'_>) {
-        let Durable { vote, .. } = cx.stable();
+    fn on_request_vote(&mut self, last: LogId, cx: &mut Cx<'_>) {
+        let vote = cx.stable().vote;
+        if vote.is_some_and(|voted| voted != cx.sender()) && !cx.has_mutation(VOTES_TWICE) {
+            return;
+        }
+
         // Others need the vote of a removed process until they know that it is removed.
-        let member = is_member(self.commit, cx) || is_member(u64::MAX, cx);
+        let member = is_member(self.commit, cx) || is_latest_member(cx);
         let removed =
             cx.config.majority_of_each && !member && !cx.has_mutation(REFUSES_WHEN_REMOVED);
         let own = if removed { cx.stable().log_id(self.commit) } else { None };
@@ -309,117 +289,112 @@ impl MinimalRaft {
             true => last.index < own.index,
             false => last < own && !cx.has_mutation(ANY_LOG),
         };
-        let has_voted = vote.is_some_and(|voted| voted != from) && !cx.has_mutation(VOTES_TWICE);
-        if has_voted || is_behind {
+        if is_behind {
             return;
         }
+
         cx.cite(VOTE);
         if vote.is_none() {
-            cx.persist(Record::Term(self.term, Some(from)));
+            cx.persist(Record::Term(cx.stable().term, Some(cx.sender())));
             self.draw(cx);
         }
-        self.reset_election_timer(cx);
-        cx.send(from, Message::Vote(self.term));
+        if !matches!(self.role, Role::Leader(_)) {
+            self.reset_election_timer(cx);
+        }
+        cx.reply(Message::Vote(cx.stable().term, last));
     }
 
-    fn on_vote(&mut self, from: Process, cx: &mut Cx<'_>) {
+    fn on_vote(&mut self, last: LogId, cx: &mut Cx<'_>) {
+        if matches!(self.role, Role::Candidate(_)) && last == cx.stable().last() {
+            self.count_vote(cx.sender(), cx);
+        }
+    }
+
+    fn count_vote(&mut self, mut voter: Name, cx: &mut Cx<'_>) {
         let Role::Candidate(votes) = &mut self.role else { return };
-        let mut others = cx.group.processes().filter(|p| !votes.contains(*p));
-        let counted = if cx.has_mutation(COUNTS_TWICE) && votes.contains(from) {
-            others.next()
-        } else {
-            None
-        };
-        votes.insert(counted.unwrap_or(from));
-        let votes = votes.clone();
-        cx.draw("tally", || self.tally(&votes, cx));
-        let is_enough = if cx.has_mutation(ONE_VOTE_FEWER) { is_nearly_quorum } else { is_quorum };
-        if is_enough(self, &votes, cx) {
+        if cx.has_mutation(COUNTS_TWICE) && votes.real().contains(*voter.real()) {
+            let mut others = cx.real_group().processes().filter(|p| !votes.real().contains(*p));
+            voter = others.next().map_or(voter, Name::from);
+        }
+        votes.add(voter);
+
+        cx.draw("tally", || match &self.role {
+            Role::Candidate(votes) => self.tally(votes, cx),
+            Role::Follower | Role::Leader(_) => Figure::None,
+        });
+        if self.is_elected(cx) {
             cx.cite(BECOME_LEADER);
             self.become_leader(cx);
         }
     }
 
-    /// Returns the picture of a candidate's votes. It is empty while two configurations count.
-    fn tally(&self, votes: &ProcessSet, cx: &Cx<'_>) -> Figure {
-        let [(_, members)] = active_configs(self, cx)[..] else { return Figure::None };
-        let voters = votes.iter().filter(|voter| members.contains(*voter));
-        let needed = members.len() / 2 + usize::from(!cx.has_mutation(ONE_VOTE_FEWER));
-
-        // This bug keeps a duplicate under the name of a process that has not voted, so the names
-        // would be false.
-        if cx.has_mutation(COUNTS_TWICE) {
-            let votes = voters.map(|_| "vote".into()).collect();
-            return Figure::Tally { caption: "votes, with duplicates".into(), votes, needed };
-        }
-        Figure::voters("votes".into(), voters, needed)
-    }
-
-    fn on_append(
-        &mut self,
-        from: Process,
-        (before, entries, commit): (LogId, Vec<LogEntry>, u64),
-        cx: &mut Cx<'_>,
-    ) {
+    fn on_append(&mut self, mut entries: Entries, commit: Index, cx: &mut Cx<'_>) {
         self.follow(cx);
         self.reset_election_timer(cx);
-        let last = cx.stable().last().index;
-        if cx.has_mutation(BY_POSITION) {
+        let last = cx.log().last_index();
+        if cx.has_mutation(BY_POSITION) && commit.min(last) > self.commit {
             self.commit_through(commit.min(last), cx);
         }
+
         // The mutant takes its own entry at that index for the right one, or else its last entry.
-        let before = match cx.has_mutation(UNCHECKED) {
-            true => cx.stable().log_id(before.index).unwrap_or(cx.stable().last()),
-            false => before,
-        };
-        if cx.stable().log_id(before.index) != Some(before) {
+        if cx.has_mutation(UNCHECKED) {
+            let before = cx.stable().log_id(entries.previous_index()).unwrap_or(cx.stable().last());
+            let Slice { previous_term, previous_index, .. } = entries.real_mut();
+            (*previous_term, *previous_index) = (before.term, *before.index.real());
+        }
+        if !self.store(&entries, cx) {
             cx.cite(REJECT_APPEND);
-            let through = last.min(before.index.saturating_sub(1));
+            let through = last.min(entries.previous_index().previous());
             let through = if cx.has_mutation(REFUSAL_CONFIRMS) { last } else { through };
-            return cx.send(from, Message::Rejected(self.term, through));
+            return cx.reply(Message::Rejected(cx.stable().term, through));
         }
-        cx.cite(STORE);
-        let through = before.index.saturating_add(entries.len() as u64);
-        let own = cx.stable().log.iter().skip(usize::try_from(before.index).unwrap_or(usize::MAX));
-        let same = own.zip(&entries).take_while(|(own, new)| own.term == new.term).count();
-        if same < entries.len() || (cx.has_mutation(ALWAYS_TRUNCATES) && last > through) {
-            self.replace_entries(before.index + same as u64, entries[same..].to_vec(), cx);
-        }
-        let end = cx.stable().last().index;
-        let acked = if cx.has_mutation(ANSWERS_END) { end } else { through };
-        cx.send(from, Message::Accepted(self.term, acked));
-        if commit.min(through) > self.commit {
+
+        let through = entries.last_index();
+        let acked = if cx.has_mutation(ANSWERS_END) { cx.log().last_index() } else { through };
+        cx.reply(Message::Accepted(cx.stable().term, acked));
+        let committed = commit.min(through);
+        if committed > self.commit {
             cx.cite(FOLLOWER_COMMIT);
-            self.commit_through(commit.min(through), cx);
+            self.commit_through(committed, cx);
         }
-        let missing = cx.stable().unlogged_commands(cx.me, through);
-        if let Some((number, value)) = missing.first().copied().filter(|_| cx.config.forward) {
-            cx.cite(FORWARD);
-            cx.send(from, Message::Forward(number, value));
+
+        let missing = cx.stable().own_commands.missing_from(cx.log(), through, cx.me());
+        if cx.config.forward {
+            cx.reply_for_first(&missing, |cx, command| {
+                cx.cite(FORWARD);
+                Message::Forward(command)
+            });
         }
     }
 
-    /// Replaces all log entries after index `after` with `entries`.
-    fn replace_entries(&self, after: u64, entries: Vec<LogEntry>, cx: &mut Cx<'_>) {
-        let position = cx.stable().log_id(after).unwrap_or_default();
-        let lines = entries.iter().map(LogEntry::summary).collect();
-        if entries.iter().any(|it| matches!(it.item, EntryPayload::Members(_))) {
-            cx.cite(LATEST_CONFIG);
+    /// Stores the entries of a leader. Returns false if the entry before them does not match.
+    fn store(&self, entries: &Entries, cx: &mut Cx<'_>) -> bool {
+        let before = cx.config.members.is_some().then(|| cx.log().real().clone());
+        if !cx.splice(entries) {
+            return false;
         }
-        cx.persist(Record::Log(after, entries));
+
+        cx.cite(STORE);
+        if cx.has_mutation(ALWAYS_TRUNCATES) && cx.log().last_index() > entries.last_index() {
+            cx.replace_real_entries(*entries.last_index().real(), Vec::new());
+        }
         self.draw(cx);
-        cx.output(LogOutput::Stored { after: position.into(), entries: lines });
+
+        if let Some(before) = before {
+            let kept = before.iter().zip(cx.log().real()).take_while(|(old, new)| old == new);
+            let mut new = cx.log().real()[kept.count()..].iter();
+            if new.any(|entry| matches!(entry.item, Payload::Members(_))) {
+                cx.cite(LATEST_CONFIG);
+            }
+        }
+        true
     }
 
     /// Raises the commit index to `index`, and applies the entries up to it.
-    fn commit_through(&mut self, index: u64, cx: &mut Cx<'_>) {
-        if index <= self.commit {
-            return;
-        }
+    fn commit_through(&mut self, index: Index, cx: &mut Cx<'_>) {
         self.commit = index;
         self.draw(cx);
-        let through = cx.stable().log_id(index).unwrap_or_default().into();
-        cx.output(LogOutput::committed(self.term, through));
+        cx.commit(cx.stable().term, index);
         if cx.has_mutation(WHEN_APPLIED) && !matches!(self.role, Role::Leader(_)) {
             return cx.set_timer(Timer::Apply, cx.config.heartbeat_interval_ticks);
         }
@@ -427,116 +402,110 @@ impl MinimalRaft {
     }
 
     fn apply(&mut self, cx: &mut Cx<'_>) {
-        let (from, to) = (self.applied, self.commit);
-        self.applied = to;
-        cx.output_all(|stable| {
-            let all = (1..=to).zip(&stable.log).skip(usize::try_from(from).unwrap_or(usize::MAX));
-            all.map(|(slot, entry)| entry.to_output(slot)).collect::<Vec<_>>()
-        });
+        cx.apply(self.applied, self.commit);
+        self.applied = self.commit;
     }
 }
 
-impl Protocol for MinimalRaft {
+impl VotingHandlers for Node {
     type Problem = ReplicatedLog;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;
     type Stable = Durable;
+    type Tally = NoVoters;
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
-
-    /// Returns the initial stable state, in which the process has voted for the first leader in
-    /// term 1.
-    fn initial_storage(config: &Config, first: FirstBallot) -> Durable {
-        Durable { term: first.epoch(), vote: Some(config.leader), ..Durable::default() }
+    /// Returns the initial stable state, in which the process has voted for the first leader.
+    fn first_storage(leader: Name, term: Epoch) -> Option<Durable> {
+        Some(Durable { term, vote: Some(leader), ..Durable::default() })
     }
 
     fn ballot(&self) -> Ballot {
-        self.term.into()
+        (*self.term.real()).into()
     }
 
-    fn lemmas(config: &Config) -> Vec<Lemma<Self>> {
+    fn lemmas(config: &Config) -> Vec<Lemma<MinimalRaft>> {
         let text = "a log that is as up to date as those of a majority has every committed entry";
         Vec::from_iter(config.changes.is_empty().then(|| {
             let members = config.members.clone();
-            Lemma::new(text, move |all, _| has_leader_completeness(all, &members))
+            Lemma::new(text, move |all, group| {
+                has_leader_completeness(all, members.as_ref().unwrap_or(&ProcessSet::all(group)))
+            })
         }))
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let term = cx.stable().term;
-        let mut new = Self { role: Role::Follower, term, commit: 0, applied: 0, reads: 0 };
-        if cx.config.members.len() < cx.group.size() {
-            let voters = cx.config.members.iter().collect();
+        let (term, none) = (cx.stable().term, Index::default());
+        let mut new =
+            Self { role: Role::Follower, term: term.into(), commit: none, applied: none, reads: 0 };
+        if let Some(members) = &cx.config.members
+            && members.len() < cx.real_group().size()
+        {
+            let voters = members.iter().collect();
             let members = Arc::new(Membership { voters, ..Membership::default() });
             cx.output(LogOutput::Members { slot: 0, members });
         }
-        if cx.me == cx.config.leader && !cx.stable().led {
+
+        if !cx.stable().used && cx.is_special() {
             cx.persist(Record::Led);
             new.role = Role::Leader(LeaderState::default());
-            cx.output(LogOutput::leads(term));
+            cx.lead(term);
             cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
             new.draw(cx);
             return new;
         }
+
         if cx.has_mutation(FORGETS_VOTE) {
             cx.persist(Record::Term(term, None));
-        }
-        if !cx.stable().log.is_empty() {
-            let lines = cx.stable().log.iter().map(LogEntry::summary).collect();
-            cx.output(LogOutput::Stored { after: LogId::default().into(), entries: lines });
         }
         new.reset_election_timer(cx);
         new.draw(cx);
         new
     }
 
-    fn on_input(&mut self, input: LogRequest, cx: &mut Cx<'_>) {
-        match input {
-            LogRequest::Write(value) => {
-                cx.persist(Record::OwnCommand(value));
-                let number = cx.stable().own_commands.len() as u16;
-                self.append(EntryPayload::Command(cx.me, number, value), cx);
-            }
-            LogRequest::Read => self.read(cx),
-            LogRequest::Change(change) => self.request_change(|_| change, cx),
-            LogRequest::Vary => self.request_change(leader::random_change, cx),
-            LogRequest::Lead | LogRequest::Abandon(_) => {}
+    fn on_input(&mut self, value: Value, cx: &mut Cx<'_>) {
+        cx.persist(Record::OwnCommand(value));
+        if let Some(command) = cx.stable().own_commands.last(cx.me()) {
+            cx.handle_next(Message::Forward(command));
         }
     }
 
-    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
+    fn on_request(&mut self, request: LogRequest, cx: &mut Cx<'_>) {
+        match request {
+            LogRequest::Read => self.read(cx),
+            LogRequest::Change(change) => self.request_change(|_| change, cx),
+            LogRequest::Vary => self.request_change(members::random_change, cx),
+            LogRequest::Write(_) | LogRequest::Lead | LogRequest::Abandon(_) => {}
+        }
+    }
+
+    fn on_message(&mut self, message: Message, cx: &mut Cx<'_>) {
         let term = match &message {
             Message::RequestVote(term, _)
-            | Message::Vote(term)
+            | Message::Vote(term, _)
             | Message::Append(term, ..)
             | Message::Accepted(term, _)
             | Message::Rejected(term, _)
             | Message::ConfirmLeader(term, _)
             | Message::LeaderConfirmed(term, _) => *term,
-            Message::Forward(number, value) => {
-                return self.append(EntryPayload::Command(from, *number, *value), cx);
-            }
+            Message::Forward(command) => return self.append(Some(*command), cx),
         };
-        let retired = cx.has_mutation(RETIRES) && !is_member(u64::MAX, cx);
+        let retired = cx.has_mutation(RETIRES) && !is_latest_member(cx);
         let heeds_any_term =
             cx.has_mutation(ACCEPTS_STALE) && matches!(message, Message::Append(..));
         if retired || !(self.check_term(term, cx) || heeds_any_term) {
             return;
         }
+
         match message {
-            Message::RequestVote(_, last) => self.on_request_vote(from, last, cx),
-            Message::Vote(_) => self.on_vote(from, cx),
-            Message::Append(_, before, entries, commit) => {
-                self.on_append(from, (before, entries, commit), cx);
-            }
-            Message::Accepted(_, through) => self.on_accepted(from, through, cx),
-            Message::Rejected(_, through) => self.on_rejected(from, through, cx),
-            Message::ConfirmLeader(_, read) => cx.send(from, Message::LeaderConfirmed(term, read)),
-            Message::LeaderConfirmed(_, read) => self.on_confirmed(from, read, cx),
-            Message::Forward(..) => {}
+            Message::RequestVote(_, last) => self.on_request_vote(last, cx),
+            Message::Vote(_, last) => self.on_vote(last, cx),
+            Message::Append(_, entries, commit) => self.on_append(entries, commit, cx),
+            Message::Accepted(_, through) => self.on_accepted(through, cx),
+            Message::Rejected(_, through) => self.on_rejected(through, cx),
+            Message::ConfirmLeader(_, read) => cx.reply(Message::LeaderConfirmed(term, read)),
+            Message::LeaderConfirmed(_, read) => self.on_confirmed(read, cx),
+            Message::Forward(_) => {}
         }
     }
 
@@ -602,6 +571,10 @@ impl Protocol for MinimalRaft {
         }
     }
 
+    fn is_anonymous(setup: &Setup) -> bool {
+        has_fixed_members(setup) && setup.choice(&READS) == Ok("no")
+    }
+
     fn configure(setup: &Setup) -> Result<Config, String> {
         setup.check_known_with(
             &[READS, FORWARDING, QUORUMS],
@@ -610,9 +583,9 @@ impl Protocol for MinimalRaft {
         let n = u64::from(setup.group.n);
         let members = setup.number("members", n, 1, n)? as u16;
         Ok(Config {
-            domain: setup.domain,
-            leader: setup.special,
-            members: (0..members).map(Process).chain([setup.special]).collect(),
+            members: (!has_fixed_members(setup))
+                .then(|| (0..members).map(Process).chain([setup.special]).collect()),
+            majority: Threshold::majority(),
             majority_of_each: setup.choice(&QUORUMS)? == "each",
             forward: setup.choice(&FORWARDING)? == "yes",
             writes_per_process: setup.number("each", 1, 0, 1 << 10)?,
@@ -649,6 +622,10 @@ impl Protocol for MinimalRaft {
     fn recovery_ticks(group: Group, config: &Config) -> u64 {
         16 * (4 + 2 * u64::from(group.n)) * config.heartbeat_interval_ticks
     }
+}
+
+fn has_fixed_members(setup: &Setup) -> bool {
+    setup.settings.iter().all(|(key, _)| !["members", "change", "changes"].contains(&key.as_str()))
 }
 
 const READS: Parameter = Parameter {

@@ -1,0 +1,255 @@
+//! The questions that one step asks the prover.
+//!
+//! A handler cannot be stopped at a question. If that has no answer yet, the handler goes on with
+//! guesses, and its result is dropped. The dialogue belongs to the thread, because `==` and `<` of
+//! an [`Opaque`](super::Opaque) ask questions too, and get no context.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::cell::{Cell, RefCell};
+use core::panic::Location;
+
+use super::machine::{Answer, Datum, LogQuestion, Party, Question, Reply};
+use super::symbols::Visit;
+
+/// The most questions that a handler may ask after one that has no answer.
+const GUESSES_MAX: usize = 1_000;
+
+/// What the current thread is running.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Running {
+    /// Anything but the following, and so also a handler in a real group.
+    Engine,
+    /// A handler, for the prover.
+    Handler,
+    /// A [`Visit`] of the symbols of a datum.
+    Visit,
+}
+
+#[derive(Default)]
+pub(super) struct Dialogue {
+    answers: Vec<Answer>,
+    /// The number of questions so far.
+    asked: usize,
+    /// The first reason why the step cannot be completed.
+    interruption: Option<Reply>,
+    has_log: bool,
+    /// The questions that have only one true answer, and so are asked only once.
+    facts: Vec<(Question, Answer)>,
+    /// Whether the handler is making one message for each of many receivers.
+    is_in_loop: bool,
+    pub(super) visit: Visit,
+}
+
+#[cfg(not(target_os = "none"))]
+mod thread {
+    extern crate std;
+
+    use super::{Cell, Dialogue, RefCell, Running};
+
+    std::thread_local! {
+        static RUNNING: Cell<Running> = const { Cell::new(Running::Engine) };
+        static DIALOGUE: RefCell<Dialogue> = RefCell::default();
+    }
+
+    #[inline]
+    pub(super) fn with_running<T>(access: impl FnOnce(&Cell<Running>) -> T) -> T {
+        RUNNING.with(access)
+    }
+
+    pub(super) fn with_dialogue<T>(access: impl FnOnce(&RefCell<Dialogue>) -> T) -> T {
+        DIALOGUE.with(access)
+    }
+}
+
+/// No prover runs on a machine without an operating system.
+#[cfg(target_os = "none")]
+mod thread {
+    use super::{Cell, Dialogue, RefCell, Running};
+
+    pub(super) fn with_running<T>(access: impl FnOnce(&Cell<Running>) -> T) -> T {
+        access(&Cell::new(Running::Engine))
+    }
+
+    pub(super) fn with_dialogue<T>(access: impl FnOnce(&RefCell<Dialogue>) -> T) -> T {
+        access(&RefCell::default())
+    }
+}
+
+pub(super) fn with<T>(access: impl FnOnce(&mut Dialogue) -> T) -> T {
+    thread::with_dialogue(|dialogue| access(&mut dialogue.borrow_mut()))
+}
+
+#[inline]
+pub(super) fn running() -> Running {
+    thread::with_running(Cell::get)
+}
+
+/// Returns true if a handler is running for the prover.
+#[inline]
+pub(super) fn is_in_proof() -> bool {
+    running() == Running::Handler
+}
+
+/// Runs some code, and then restores what was running before, also after a panic.
+pub(super) fn run_as<T>(running: Running, code: impl FnOnce() -> T) -> T {
+    struct Restore(Running);
+
+    impl Drop for Restore {
+        fn drop(&mut self) {
+            thread::with_running(|current| current.set(self.0));
+        }
+    }
+
+    let _restore = Restore(thread::with_running(|current| current.replace(running)));
+    code()
+}
+
+/// Begins a step whose first questions get these answers.
+pub(super) fn begin(answers: &[Answer], has_log: bool) {
+    with(|dialogue| {
+        dialogue.answers.clear();
+        dialogue.answers.extend_from_slice(answers);
+        dialogue.facts.clear();
+        dialogue.asked = 0;
+        dialogue.interruption = None;
+        dialogue.has_log = has_log;
+        dialogue.is_in_loop = false;
+    });
+}
+
+/// Returns true if a handler of a replicated log is running for the prover.
+#[inline]
+pub(super) fn has_log() -> bool {
+    is_in_proof() && with(|dialogue| dialogue.has_log)
+}
+
+/// Refuses a handler of consensus that uses an [`Opaque`](super::Opaque), since its data has no
+/// symbols.
+pub(super) fn require_log() {
+    if is_in_proof() && !has_log() {
+        refuse("a handler uses a log, an index or a name, which needs ReplicatedLog".into());
+    }
+}
+
+pub(super) fn is_interrupted() -> bool {
+    with(|dialogue| dialogue.interruption.is_some())
+}
+
+/// Ends a step. Returns the reason why it is not complete, if there is one.
+pub(super) fn end() -> Option<Reply> {
+    with(|dialogue| dialogue.interruption.take())
+}
+
+/// Notes that the handler is not anonymous.
+pub(super) fn refuse(why: String) {
+    with(|dialogue| _ = dialogue.interruption.get_or_insert(Reply::Refuses(why)));
+}
+
+/// Notes that the calling line of a handler does what no proof can follow, if this is a proof.
+#[track_caller]
+#[inline]
+pub(super) fn refuse_caller(what: &str) {
+    if is_in_proof() {
+        let place = Location::caller();
+        let file = place.file().rsplit(['/', '\\']).next().unwrap_or_default();
+        refuse(format!("line {} of {file} {what}", place.line()));
+    }
+}
+
+/// Notes that the step fails with this text.
+pub(super) fn fail(text: &str) {
+    with(|dialogue| _ = dialogue.interruption.get_or_insert(Reply::Fails(text.into())));
+}
+
+/// Runs the code that makes the message for one of many receivers. An answer could differ between
+/// those, so the code may ask only what is the same for all.
+pub(super) fn in_loop<T>(code: impl FnOnce() -> T) -> T {
+    let was_in_loop = with(|dialogue| core::mem::replace(&mut dialogue.is_in_loop, true));
+    let result = code();
+    with(|dialogue| dialogue.is_in_loop = was_in_loop);
+    result
+}
+
+/// Returns the answer to a question, if it has been given.
+pub(super) fn ask(question: Question) -> Option<Answer> {
+    let (answer, has_guessed_too_much) = with(|dialogue| {
+        let is_for_all =
+            matches!(question, Question::Variable(_) | Question::Log(LogQuestion::Empty));
+        if dialogue.is_in_loop && !is_for_all {
+            let why = "a message for each process or command depends on a comparison; make that \
+                before";
+            dialogue.interruption.get_or_insert(Reply::Refuses(why.into()));
+        }
+
+        // The answers are those of the questions before the interruption.
+        let answer = dialogue.answers.get(dialogue.asked).cloned();
+        let answer = answer.filter(|_| dialogue.interruption.is_none());
+        if answer.is_none() {
+            dialogue.interruption.get_or_insert(Reply::Asks(question));
+        }
+        dialogue.asked += 1;
+        (answer, dialogue.asked > dialogue.answers.len() + GUESSES_MAX)
+    });
+
+    // This ends a loop that the guesses never leave. The caller catches the panic.
+    assert!(!has_guessed_too_much, "the step has too many questions");
+    answer
+}
+
+/// Returns the answer that a [`fact`] has had in this step.
+pub(super) fn known_fact(question: &Question) -> Option<Answer> {
+    with(|dialogue| {
+        let known = dialogue.facts.iter().find(|(asked, _)| asked == question);
+        known.map(|(_, answer)| answer.clone())
+    })
+}
+
+/// Does what [`ask`] does, for a question that has only one true answer within a step.
+pub(super) fn fact(question: Question) -> Option<Answer> {
+    if let Some(known) = known_fact(&question) {
+        return Some(known);
+    }
+
+    let answer = ask(question.clone())?;
+    with(|dialogue| dialogue.facts.push((question, answer.clone())));
+    Some(answer)
+}
+
+/// Returns the content of a variable, if it has been given.
+pub(super) fn content(variable: usize) -> Option<Datum> {
+    match fact(Question::Variable(variable)) {
+        Some(Answer::Content(datum)) => Some(datum),
+        _ => None,
+    }
+}
+
+pub(super) fn number(answer: Option<Answer>, guess: u64) -> u64 {
+    match answer {
+        Some(Answer::Number(number)) => number,
+        _ => guess,
+    }
+}
+
+pub(super) fn truth(answer: Option<Answer>) -> bool {
+    answer == Some(Answer::Truth(true))
+}
+
+/// Returns each answer in some execution of the step.
+pub(super) fn either() -> bool {
+    number(ask(Question::Choice(2)), 0) == 1
+}
+
+pub(super) fn new_register() -> u8 {
+    number(ask(Question::NewVoters), 0) as u8
+}
+
+/// Returns the handle that is the one true answer to a question.
+pub(super) fn handle(question: LogQuestion) -> u8 {
+    number(fact(Question::Log(question)), 0) as u8
+}
+
+pub(super) fn is_owner(party: Party) -> bool {
+    truth(fact(Question::IsOwner(party)))
+}

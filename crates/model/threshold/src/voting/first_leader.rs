@@ -1,0 +1,137 @@
+//! How a proof covers the runs that begin with a leader.
+//!
+//! The machine puts an *appointment* before the first boot. Any process may draw an epoch and ask
+//! the others to take the [first storage](VotingHandlers::first_storage) for it, which each does at
+//! most once. With a majority, that process is the special one. Each real run is what follows an
+//! appointment to which all agree, so the proof needs no argument about a first leader.
+
+use alloc::format;
+use alloc::string::String;
+
+use quorate_kernel::engine::epoch_of;
+use quorate_kernel::{Data, Epoch};
+
+use super::context::VotingHandlers;
+use super::dialogue;
+use super::machine::{Audience, Datum, Event, Party, Question, Variable, VariableKind};
+use super::names::Name;
+use super::patterns::{Patterns, ballot_of};
+use super::roles::{DISK, MEMORY, NEXT_INPUT, Shared, Step, run_handler};
+use super::symbols::Meaning;
+use crate::formula::Threshold;
+
+/// The variables that follow those of the one role.
+pub(super) const STANDING: usize = NEXT_INPUT + 1;
+const TIMER: usize = NEXT_INPUT + 2;
+
+/// What [`is_special`](super::VotingContext::is_special) returns to a process that has its storage.
+#[derive(Clone, Copy, Data)]
+pub(super) enum Standing {
+    Special,
+    Ordinary,
+    /// The process has stored a record since, and gets both answers. That halves its states.
+    Forgotten,
+}
+
+#[derive(Clone, Copy, Data)]
+enum Appointment {
+    /// A message that asks for the appointment of its sender.
+    Request(Epoch),
+    Consent(Epoch),
+    /// The memory of a process that counts those.
+    Counting(Epoch),
+    /// The content of the timer, which begins an appointment or the first boot.
+    Due,
+}
+
+fn datum(patterns: &mut Patterns, part: Appointment) -> Result<Datum, String> {
+    patterns.datum(part, |part| format!("Appointment::{part:?}"))
+}
+
+pub(super) fn declare(shared: &mut Shared) {
+    assert_eq!(shared.variables.len(), STANDING, "a protocol with a first leader has one role");
+    for (name, kind) in
+        [("standing", VariableKind::Durable), ("timer of the appointment", VariableKind::Timer)]
+    {
+        shared.variables.push(Variable { name: name.into(), kind, initial: shared.nothing });
+    }
+}
+
+pub(super) fn write_standing(standing: Standing, step: &mut Step<'_>) -> Result<(), String> {
+    let content = step.shared.patterns.datum(standing, |standing| format!("{standing:?}"))?;
+    step.write(STANDING, content);
+    Ok(())
+}
+
+/// Takes a step of the appointment. Returns the event for the handlers, if there is one.
+pub(super) fn intercept<H: VotingHandlers>(step: &mut Step<'_>) -> Result<Option<Event>, String> {
+    let nothing = step.shared.nothing;
+    let has_storage = || dialogue::content(STANDING).is_none_or(|it| it.pattern != nothing);
+    let patterns = &step.shared.patterns;
+
+    match step.event {
+        Event::Boot | Event::Timer(TIMER) if has_storage() => return Ok(Some(Event::Boot)),
+        Event::Boot => set_timer(step)?,
+        Event::Timer(TIMER) => {
+            let number = dialogue::number(dialogue::ask(Question::EpochAbove(0)), 1);
+            let epoch = epoch_of(ballot_of(number));
+            take_storage::<H>(Meaning::Itself, epoch, step)?;
+
+            let request = datum(&mut step.shared.patterns, Appointment::Request(epoch))?;
+            step.effects.sends.push((Audience::Others, request));
+            count(epoch, dialogue::new_register(), Party::Itself, step)?;
+        }
+        Event::Message(message) => match patterns.data(message) {
+            Some(Appointment::Request(epoch)) if !has_storage() => {
+                take_storage::<H>(Meaning::Sender, epoch, step)?;
+                let consent = datum(&mut step.shared.patterns, Appointment::Consent(epoch))?;
+                step.effects.sends.push((Audience::Sender, consent));
+            }
+            Some(Appointment::Consent(epoch)) => {
+                if let Some(memory) = dialogue::content(MEMORY)
+                    && patterns.data(&memory) == Some(Appointment::Counting(epoch))
+                {
+                    count(epoch, memory.voters[0], Party::Sender, step)?;
+                }
+            }
+            Some(_) => {}
+            None => return Ok(Some(step.event.clone())),
+        },
+        Event::Input(_) | Event::Timer(_) => return Ok(Some(step.event.clone())),
+    }
+    Ok(None)
+}
+
+fn set_timer(step: &mut Step<'_>) -> Result<(), String> {
+    let due = datum(&mut step.shared.patterns, Appointment::Due)?;
+    step.write(TIMER, due);
+    Ok(())
+}
+
+fn take_storage<H: VotingHandlers>(
+    leader: Meaning,
+    epoch: Epoch,
+    step: &mut Step<'_>,
+) -> Result<(), String> {
+    let mut storage = None;
+    run_handler(|| storage = H::first_storage(Name::of(leader), epoch))?;
+    let storage = storage.ok_or("first_storage gives some runs a first leader, and others none")?;
+
+    step.write_disk(DISK, storage)?;
+    write_standing(Standing::Ordinary, step)
+}
+
+/// Counts a process that has agreed to the appointment of this one.
+fn count(epoch: Epoch, register: u8, party: Party, step: &mut Step<'_>) -> Result<(), String> {
+    dialogue::ask(Question::Add(register, party));
+    if dialogue::truth(dialogue::ask(Question::HasAtLeast(register, Threshold::majority()))) {
+        step.write(MEMORY, Datum { pattern: step.shared.nothing, ..Datum::default() });
+        write_standing(Standing::Special, step)?;
+        return set_timer(step);
+    }
+
+    let mut memory = datum(&mut step.shared.patterns, Appointment::Counting(epoch))?;
+    memory.voters.push(register);
+    step.write(MEMORY, memory);
+    Ok(())
+}

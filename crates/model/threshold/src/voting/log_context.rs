@@ -1,0 +1,204 @@
+//! What the handlers of a replicated log can do beside the others.
+//!
+//! The context makes every report to the monitors itself, so a theorem is about what they judge.
+
+use alloc::vec::Vec;
+
+use quorate_kernel::{Epoch, Group};
+use quorate_problems::{LogOutput, ReplicatedLog};
+
+use super::commands::{Command, Commands};
+use super::context::{LogEffect, VotingContext, VotingHandlers};
+use super::dialogue;
+use super::log::{Edit, Entries, Entry, Fit, Index, Log, Payload, WithLog};
+use super::machine::{Audience, Commit, Party, Question};
+use super::names::{Indices, Name, Votes};
+use super::patterns::number_of;
+use super::symbols::Meaning;
+use crate::formula::Threshold;
+
+impl<H> VotingContext<'_, H>
+where
+    H: VotingHandlers<Problem = ReplicatedLog, Stable: WithLog>,
+{
+    /// Returns the name of this process.
+    pub fn me(&self) -> Name {
+        self.host.name(Party::Itself)
+    }
+
+    /// Returns the name of the sender of the message that is being handled.
+    ///
+    /// # Panics
+    /// Outside of [`on_message`](VotingHandlers::on_message).
+    pub fn sender(&self) -> Name {
+        assert!(self.has_sender, "only on_message has a sender");
+        self.host.name(Party::Sender)
+    }
+
+    /// Returns the real group. A proof refuses a step that calls this, except within a figure.
+    #[track_caller]
+    pub fn real_group(&self) -> Group {
+        dialogue::refuse_caller("needs n and f");
+        self.host.group()
+    }
+
+    /// Sends each other process the message that is made for its name, if there is one. A proof
+    /// refuses a step in which `message` compares names or indices.
+    pub fn send_to_each_other(&mut self, message: impl Fn(&Self, Name) -> Option<H::Message>) {
+        if dialogue::is_in_proof() {
+            if let Some(message) = dialogue::in_loop(|| message(self, Name::of(Meaning::Unknown))) {
+                self.host.send(Audience::Others, message);
+            }
+            return;
+        }
+
+        for other in self.host.group().others(self.me().real) {
+            if let Some(message) = message(self, other.into()) {
+                self.host.send_to(other, message);
+            }
+        }
+    }
+
+    /// Makes this process handle a message from itself after the current handler, and within its
+    /// step. A proof takes it for a message that can arrive at once, and any number of times.
+    pub fn handle_next(&mut self, message: H::Message) {
+        self.host.handle_next(message);
+    }
+
+    /// Does the same with a message for each command.
+    pub fn handle_each(&mut self, commands: Commands, message: fn(Command) -> H::Message) {
+        if dialogue::is_in_proof() {
+            let message = dialogue::in_loop(|| message(Command::of(Meaning::Unknown)));
+            return self.host.handle_next(message);
+        }
+
+        for command in commands.real {
+            self.host.handle_next(message(command.into()));
+        }
+    }
+
+    /// Replies with the message that is made for the first command, if there is one. A proof always
+    /// sends it, which takes half the work of a test of [`Commands::first`].
+    pub fn reply_for_first(
+        &mut self,
+        commands: &Commands,
+        message: impl Fn(&Self, Command) -> H::Message,
+    ) {
+        if dialogue::is_in_proof() {
+            self.reply(dialogue::in_loop(|| message(self, Command::of(Meaning::Unknown))));
+        } else if let Some(command) = commands.first() {
+            self.reply(message(self, command));
+        }
+    }
+
+    /// Returns true if a set has at least so many processes.
+    pub fn has_reached(&self, votes: &mut Votes, threshold: &Threshold) -> bool {
+        if dialogue::is_in_proof() {
+            let question = Question::HasAtLeast(votes.register(), threshold.clone());
+            return dialogue::truth(dialogue::ask(question));
+        }
+        votes.real.len() >= threshold.in_group(self.host.group())
+    }
+
+    /// Returns the highest index of this log that so many processes have reached. This process
+    /// counts with its whole log, and each other one with its index in the table.
+    pub fn reached_by(&self, table: &mut Indices, threshold: &Threshold) -> Index {
+        let own = self.log().last_index();
+        if dialogue::is_in_proof() {
+            table.set(self.me(), own);
+            let index = dialogue::ask(Question::Replicated(table.register(), threshold.clone()));
+            return Index::of(Meaning::Counted(dialogue::number(index, 0) as u8));
+        }
+
+        let me = self.me().real;
+        let others = || table.real.iter().filter(|(process, _)| **process != me);
+        let needed = threshold.in_group(self.host.group());
+        let is_reached =
+            |index: &u64| 1 + others().filter(|(_, at)| *at >= index).count() >= needed;
+        let candidates = others().map(|(_, index)| own.real.min(*index)).chain([own.real]);
+        candidates.filter(is_reached).max().unwrap_or(0).into()
+    }
+
+    /// Returns the log of this process.
+    pub fn log(&self) -> &Log {
+        self.stable().log()
+    }
+
+    /// Stores a command at the end of the log, or a no-op if there is none.
+    pub fn append(&mut self, term: Epoch, command: Option<Command>) {
+        let edit = self.log().appending(term, command.map_or(Payload::Noop, Command::payload));
+        self.store(edit);
+    }
+
+    /// Stores the entries of another log, and deletes only from the first entry that differs from
+    /// them. Returns false, and stores nothing, if this log lacks the entry before them.
+    pub fn splice(&mut self, entries: &Entries) -> bool {
+        match self.log().fit(entries) {
+            Fit::Gap => return false,
+            Fit::Known => {}
+            Fit::New(edit) => self.store(edit),
+        }
+        true
+    }
+
+    /// Replaces all entries after an index by any others. A proof refuses a step that calls this.
+    #[track_caller]
+    pub fn replace_real_entries(&mut self, after: u64, entries: Vec<Entry>) {
+        dialogue::refuse_caller("writes to the log without append or splice");
+        self.store((after, entries).into());
+    }
+
+    fn store(&mut self, edit: Edit) {
+        if !dialogue::is_in_proof() {
+            let (after, entries) = &edit.real;
+            let after = self.log().position((*after).into());
+            let entries = entries.iter().map(Entry::summary).collect();
+            self.host.output(LogOutput::Stored { after, entries });
+        }
+
+        let meaning = edit.symbol.map(|symbol| symbol.meaning);
+        self.host.persist(H::Stable::record_of(edit));
+        if matches!(meaning, Some(Meaning::Edit(_, after)) if after != self.log().handle()) {
+            dialogue::refuse("the record of an edit does not apply it to the log".into());
+        }
+    }
+
+    /// Reports that this process has become the leader of a term.
+    pub fn lead(&mut self, term: Epoch) {
+        if dialogue::is_in_proof() {
+            let lead = LogEffect::Lead(number_of(term.into()), self.log().handle());
+            return self.host.note(lead);
+        }
+        self.host.output(LogOutput::leads(term));
+    }
+
+    /// Reports that this process has learned in a term that its log is committed up to an index.
+    pub fn commit(&mut self, term: Epoch, through: Index) {
+        if dialogue::is_in_proof() {
+            return self.note_commit(Some(term), through);
+        }
+        self.host.output(LogOutput::committed(term, self.log().position(through)));
+    }
+
+    /// Applies the entries of the log after one index, up to another.
+    pub fn apply(&mut self, after: Index, through: Index) {
+        if dialogue::is_in_proof() {
+            return self.note_commit(None, through);
+        }
+
+        let last = through.min(self.log().last_index()).real;
+        for before in after.real..last {
+            let output = self.log().real[before as usize].to_output(before + 1);
+            self.host.output(output);
+        }
+    }
+
+    fn note_commit(&mut self, term: Option<Epoch>, through: Index) {
+        let commit = Commit {
+            chain: self.log().prefix(through),
+            is_decisive: matches!(through.meaning(), Meaning::Counted(_)),
+            term: term.map(|term| number_of(term.into())),
+        };
+        self.host.note(LogEffect::Commit(commit));
+    }
+}

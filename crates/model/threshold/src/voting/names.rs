@@ -1,0 +1,128 @@
+//! The names of processes, and what a process with a log keeps for each of them.
+
+use alloc::collections::BTreeMap;
+
+use quorate_kernel::{Process, ProcessSet};
+
+use super::dialogue;
+use super::log::Index;
+use super::machine::{LogQuestion, Party, Question};
+use super::opaque::{Content, Opaque};
+use super::symbols::Meaning;
+
+/// The name of a process. A handler can copy it, and test two names for equality.
+pub type Name = Opaque<Process>;
+
+/// A set of processes that is a field of a volatile state. A handler can add itself and the sender,
+/// and ask its context whether the set [has reached](super::VotingContext::has_reached) a size.
+pub type Votes = Opaque<ProcessSet>;
+
+/// An index for each other process, such as Raft's matchIndex. It is a field of a volatile state,
+/// and each index is 0 at first.
+pub type Indices = Opaque<BTreeMap<Process, u64>>;
+
+impl Content for Process {
+    const NOUN: &'static str = "the name of a process";
+
+    fn meaning(&self) -> Option<Meaning> {
+        None
+    }
+
+    fn are_equal(one: &Name, other: &Name) -> bool {
+        if one.party().is_some() && one.party() == other.party() {
+            return true;
+        }
+
+        // There is only one owner.
+        match (one.is_owner(), other.is_owner()) {
+            (Some(one), Some(other)) if one || other => one == other,
+            _ => dialogue::either(),
+        }
+    }
+}
+
+impl Content for ProcessSet {
+    const NOUN: &'static str = "a set of votes";
+
+    fn meaning(&self) -> Option<Meaning> {
+        self.is_empty().then(|| Meaning::Register(dialogue::new_register()))
+    }
+}
+
+impl Content for BTreeMap<Process, u64> {
+    const NOUN: &'static str = "a table of indices";
+
+    fn meaning(&self) -> Option<Meaning> {
+        self.is_empty().then(|| Meaning::Register(dialogue::new_register()))
+    }
+}
+
+impl Name {
+    fn party(&self) -> Option<Party> {
+        match self.meaning() {
+            Meaning::Itself => Some(Party::Itself),
+            Meaning::Sender => Some(Party::Sender),
+            _ => None,
+        }
+    }
+
+    fn is_owner(&self) -> Option<bool> {
+        match self.meaning() {
+            Meaning::Stored(is_owner) => Some(is_owner),
+            _ => self.party().map(dialogue::is_owner),
+        }
+    }
+
+    /// Returns which process of the step is counted.
+    #[track_caller]
+    fn counted(&self) -> Party {
+        let Some(party) = self.party() else {
+            dialogue::refuse_caller("counts a stored name; count only cx.me() and cx.sender()");
+            return Party::Itself;
+        };
+        party
+    }
+}
+
+impl<T: Content> Opaque<T> {
+    /// Returns the register of a set or a table. An empty one gets it here.
+    pub(super) fn register(&mut self) -> u8 {
+        let meaning = self.meaning();
+        *self = Self::of(meaning);
+        if let Meaning::Register(register) = meaning { register } else { 0 }
+    }
+}
+
+impl Votes {
+    /// Adds this process or the sender of the message.
+    #[track_caller]
+    pub fn add(&mut self, voter: Name) {
+        if dialogue::is_in_proof() {
+            dialogue::ask(Question::Add(self.register(), voter.counted()));
+        } else {
+            self.real.insert(voter.real);
+        }
+    }
+}
+
+impl Indices {
+    /// Returns the index of a process. A proof knows nothing of it.
+    pub fn get(&self, process: Name) -> Index {
+        if dialogue::is_in_proof() {
+            return Index::of(Meaning::Unknown);
+        }
+        self.real.get(&process.real).copied().unwrap_or(0).into()
+    }
+
+    /// Sets the index of the sender of the message.
+    #[track_caller]
+    pub fn set(&mut self, process: Name, index: Index) {
+        if dialogue::is_in_proof() {
+            let question =
+                LogQuestion::SetIndex(self.register(), process.counted(), index.handle());
+            dialogue::ask(Question::Log(question));
+        } else {
+            self.real.insert(process.real, index.real);
+        }
+    }
+}

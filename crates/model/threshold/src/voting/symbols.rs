@@ -1,0 +1,216 @@
+//! What stands for an [`Opaque`] in a proof, and how that gets into a [`Datum`] and out of it.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::hash::Hash;
+
+use quorate_kernel::engine::has_other_ballots;
+use quorate_kernel::{Renamed, Renaming};
+
+use super::dialogue::{self, Running};
+use super::machine::{Datum, Handle, Party};
+use super::opaque::{Content, Opaque};
+
+/// The characters around the number of a symbol in a text. No text of a user has them.
+const MARKS: (char, char) = ('\u{e000}', '\u{e001}');
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Symbol {
+    /// The symbols of a datum are numbered in its order, so a sorted collection keeps that order.
+    pub(super) position: u16,
+    pub(super) meaning: Meaning,
+}
+
+/// What the prover knows of a datum.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Meaning {
+    /// Nothing is known, and each use may give another answer.
+    Unknown,
+    /// It is a chain or an index.
+    Handle(Handle),
+    /// It is the chain or the index in this variable, for which a step asks only when it must.
+    Unread(u8),
+    /// It is an index that this step has found a quorum to have reached.
+    Counted(Handle),
+    /// It is a set of voters, or a table.
+    Register(u8),
+    /// It changes the first chain into the second.
+    Edit(Handle, Handle),
+    /// It is the name of the process that takes the step.
+    Itself,
+    /// It is the name of the sender of the message.
+    Sender,
+    /// It is a name that was stored or sent. The flag says whether that is the owner's.
+    Stored(bool),
+}
+
+impl Symbol {
+    /// Returns a text in which [`fill_in`] can replace the handle.
+    pub(super) fn text(self) -> String {
+        match self.meaning {
+            Meaning::Handle(handle) => format!("{}{handle}{}", MARKS.0, MARKS.1),
+            Meaning::Unread(_) => "<apart>".into(),
+            Meaning::Register(_) => "<voters>".into(),
+            Meaning::Stored(true) => "<the owner>".into(),
+            Meaning::Stored(false) => "<not the owner>".into(),
+            _ => "<any>".into(),
+        }
+    }
+}
+
+/// Replaces each handle in a text by the text with its number.
+pub(super) fn fill_in(mut text: String, logs: &[String]) -> String {
+    for (handle, log) in logs.iter().enumerate() {
+        text = text.replace(&format!("{}{handle}{}", MARKS.0, MARKS.1), log);
+    }
+    text
+}
+
+/// The state of one pass over the symbols of a datum.
+#[derive(Default)]
+pub(super) struct Visit {
+    is_loading: bool,
+    /// The names, registers and handles that are still to be loaded, or that have been found.
+    parts: Datum,
+    count: u16,
+    /// If each handle has a variable of its own, the variable of the next one.
+    next_slot: Option<u8>,
+    /// Each of those variables that gets a new handle.
+    changed_slots: Vec<(u8, Handle)>,
+}
+
+/// The variables for the chains and indices of a memory or a disk, from the first on. Most steps
+/// need few of those, and the prover runs a step once for all states that agree in what it asks.
+pub(super) const SLOTS: u8 = 4;
+
+/// The opaque parts of some data.
+#[derive(Default)]
+pub(super) struct Parts {
+    /// Its names and registers, and its handles unless those have slots.
+    pub(super) datum: Datum,
+    /// The slots whose handles have changed.
+    pub(super) changed_slots: Vec<(u8, Handle)>,
+    /// The variable after its last slot.
+    pub(super) end_of_slots: Option<u8>,
+    pub(super) count: u16,
+}
+
+/// Returns the handle in a slot.
+pub(super) fn read(variable: u8) -> Handle {
+    dialogue::content(variable.into()).map_or(0, |content| content.logs[0])
+}
+
+fn run(data: &mut impl Renamed, visit: Visit) -> Visit {
+    dialogue::with(|dialogue| dialogue.visit = visit);
+    dialogue::run_as(Running::Visit, || data.rename(&Renaming::default()));
+    dialogue::with(|dialogue| core::mem::take(&mut dialogue.visit))
+}
+
+/// Replaces each opaque part of some data by a blank symbol, and returns what those stood for. With
+/// a `first_slot`, the chains and indices get the variables from that on.
+pub(super) fn extract(
+    data: &mut (impl Renamed + Hash),
+    first_slot: Option<u8>,
+) -> Result<Parts, String> {
+    let visit = run(data, Visit { next_slot: first_slot, ..Visit::default() });
+    if visit.next_slot > first_slot.map(|first| first + SLOTS) {
+        return Err(format!("a state or a disk has over {SLOTS} logs and indices"));
+    }
+
+    // A hash visits every field.
+    has_other_ballots(data, &[]);
+    if dialogue::with(|dialogue| core::mem::take(&mut dialogue.visit.count)) != visit.count {
+        return Err("a `Renamed` leaves out a log, an index or a name; derive it with \
+            #[derive(Data)]"
+            .into());
+    }
+    Ok(Parts {
+        datum: visit.parts,
+        changed_slots: visit.changed_slots,
+        end_of_slots: visit.next_slot,
+        count: visit.count,
+    })
+}
+
+/// Gives the names, registers and handles of a datum to the blank symbols of some data.
+pub(super) fn load(data: &mut impl Renamed, datum: &Datum) {
+    let mut parts = datum.clone();
+    parts.names.reverse();
+    parts.voters.reverse();
+    parts.logs.reverse();
+    run(data, Visit { is_loading: true, parts, ..Visit::default() });
+}
+
+/// Notes that a hash has met a symbol.
+pub(super) fn count() {
+    dialogue::with(|dialogue| dialogue.visit.count = dialogue.visit.count.wrapping_add(1));
+}
+
+/// Does what the current pass does with one opaque part.
+pub(super) fn visit<T: Content>(part: &mut Opaque<T>) {
+    if dialogue::with(|dialogue| dialogue.visit.is_loading) {
+        if let Some(Symbol { meaning, .. }) = &mut part.symbol {
+            dialogue::with(|dialogue| load_one(meaning, &mut dialogue.visit.parts));
+        }
+        return;
+    }
+
+    let slot = dialogue::with(|dialogue| dialogue.visit.next_slot);
+    let kept = part.unread().filter(|variable| slot == Some(*variable));
+    let meaning = match kept.map_or_else(|| part.meaning(), Meaning::Unread) {
+        Meaning::Counted(handle) => Meaning::Handle(handle),
+        Meaning::Itself => Meaning::Stored(dialogue::is_owner(Party::Itself)),
+        Meaning::Sender => Meaning::Stored(dialogue::is_owner(Party::Sender)),
+        Meaning::Edit(..) => {
+            dialogue::refuse("a handler keeps or sends the edit of a log; only apply it".into());
+            Meaning::Unknown
+        }
+        meaning => meaning,
+    };
+
+    let symbol = dialogue::with(|dialogue| {
+        let visit = &mut dialogue.visit;
+        visit.count += 1;
+        Symbol { position: visit.count, meaning: extract_one(meaning, visit) }
+    });
+    *part = Opaque { real: T::default(), symbol: Some(symbol) };
+}
+
+/// Moves a meaning into a datum, and returns the blank that stays in its place.
+fn extract_one(meaning: Meaning, visit: &mut Visit) -> Meaning {
+    if let (Meaning::Handle(_) | Meaning::Unread(_), Some(slot)) = (meaning, visit.next_slot) {
+        if let Meaning::Handle(handle) = meaning {
+            visit.changed_slots.push((slot, handle));
+        }
+        visit.next_slot = Some(slot.saturating_add(1));
+        return Meaning::Unread(slot);
+    }
+
+    let parts = &mut visit.parts;
+    match meaning {
+        Meaning::Handle(handle) => {
+            parts.logs.push(handle);
+            Meaning::Handle(0)
+        }
+        Meaning::Register(register) => {
+            parts.voters.push(register);
+            Meaning::Register(0)
+        }
+        Meaning::Stored(is_owner) => {
+            parts.names.push(is_owner);
+            Meaning::Stored(false)
+        }
+        _ => Meaning::Unknown,
+    }
+}
+
+fn load_one(meaning: &mut Meaning, parts: &mut Datum) {
+    // A datum that is only shown may lack its parts.
+    match meaning {
+        Meaning::Handle(handle) => *handle = parts.logs.pop().unwrap_or_default(),
+        Meaning::Register(register) => *register = parts.voters.pop().unwrap_or_default(),
+        Meaning::Stored(is_owner) => *is_owner = parts.names.pop().unwrap_or_default(),
+        _ => {}
+    }
+}
