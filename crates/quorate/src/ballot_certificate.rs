@@ -86,8 +86,9 @@ impl CertificateFile {
             let Asked { question, all_sizes } =
                 serde_json::from_str(text).map_err(|error| refused(path, error))?;
 
-            // Version 2 differs only in the proof for all sizes.
-            if format.version < 2 || all_sizes.is_some() {
+            // Version 2 differs only in the proof for all sizes, and in the messages of one protocol.
+            let is_of_raft = question.subject.protocol.as_deref() == Some("raft-core");
+            if format.version < 2 || all_sizes.is_some() || is_of_raft {
                 return Ok(Saved::Outdated(Box::new(question.bare().method(Method::Check))));
             }
         }

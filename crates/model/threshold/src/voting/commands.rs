@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use quorate_kernel::{Data, Process, Value};
+use quorate_kernel::{Bits, Data, Domain, Process, Value};
 
 use super::dialogue;
 use super::log::{Index, Log, Payload};
@@ -22,6 +22,7 @@ pub type Outbox = Opaque<Vec<Value>>;
 
 /// The real data of a [`Command`].
 #[derive(Clone, Copy, Default, Data)]
+#[data(except(Bits))]
 pub struct Submission {
     /// The process to which it was submitted.
     pub client: Process,
@@ -29,6 +30,19 @@ pub struct Submission {
     pub number: u16,
     /// The value that it writes.
     pub value: Value,
+}
+
+/// The client of a command in a message is its sender, and so takes no bits.
+impl Bits for Submission {
+    fn bits(&self, domain: Domain) -> u32 {
+        (self.number, self.value).bits(domain)
+    }
+
+    fn flip(&mut self, bit: u32, domain: Domain) {
+        let mut sent = (self.number, self.value);
+        sent.flip(bit, domain);
+        (self.number, self.value) = sent;
+    }
 }
 
 impl Content for Submission {

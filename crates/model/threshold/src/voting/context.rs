@@ -133,6 +133,8 @@ pub(super) trait Host<H: VotingHandlers> {
     fn set_timer(&mut self, timer: H::Timer, ticks: u64, backoff: Option<u64>);
     fn cancel_timer(&mut self, timer: H::Timer);
     fn output(&mut self, output: OutputOf<H>);
+    /// Makes an output about the log, which the monitors must have heard of before.
+    fn report(&mut self, output: OutputOf<H>);
     fn ballot_above(&mut self, above: Ballot) -> Ballot;
     fn epoch_above(&mut self, above: Epoch) -> Epoch;
     fn choose(&mut self, options: u32) -> u32;

@@ -36,6 +36,9 @@ pub type Edit = Opaque<(u64, Vec<Entry>)>;
 /// of one more term.
 pub type ShownTerm = Opaque<Epoch>;
 
+/// A flag that only diagrams show. A proof knows nothing of it, and so has half the states.
+pub type ShownFlag = Opaque<bool>;
+
 /// Stable storage that has a [`Log`].
 pub trait WithLog: Stable {
     /// Returns the log.
@@ -168,6 +171,14 @@ impl Content for Vec<Entry> {
 
 impl Content for Epoch {
     const NOUN: &'static str = "a shown term";
+
+    fn meaning(&self) -> Option<Meaning> {
+        Some(Meaning::Unknown)
+    }
+}
+
+impl Content for bool {
+    const NOUN: &'static str = "a shown flag";
 
     fn meaning(&self) -> Option<Meaning> {
         Some(Meaning::Unknown)

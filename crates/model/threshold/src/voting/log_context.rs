@@ -153,7 +153,7 @@ where
             let (after, entries) = &edit.real;
             let after = self.log().position((*after).into());
             let entries = entries.iter().map(Entry::summary).collect();
-            self.host.output(LogOutput::Stored { after, entries });
+            self.host.report(LogOutput::Stored { after, entries });
         }
 
         let meaning = edit.symbol.map(|symbol| symbol.meaning);
@@ -169,7 +169,7 @@ where
             let lead = LogEffect::Lead(number_of(term.into()), self.log().handle());
             return self.host.note(lead);
         }
-        self.host.output(LogOutput::leads(term));
+        self.host.report(LogOutput::leads(term));
     }
 
     /// Reports that this process has learned in a term that its log is committed up to an index.
@@ -177,7 +177,7 @@ where
         if dialogue::is_in_proof() {
             return self.note_commit(Some(term), through);
         }
-        self.host.output(LogOutput::committed(term, self.log().position(through)));
+        self.host.report(LogOutput::committed(term, self.log().position(through)));
     }
 
     /// Applies the entries of the log after one index, up to another.
@@ -189,7 +189,7 @@ where
         let last = through.min(self.log().last_index()).real;
         for before in after.real..last {
             let output = self.log().real[before as usize].to_output(before + 1);
-            self.host.output(output);
+            self.host.report(output);
         }
     }
 

@@ -27,7 +27,9 @@ mod symbols;
 
 pub use self::commands::{Command, Commands, Outbox, Submission};
 pub use self::context::{Voters, VotingContext, VotingHandlers};
-pub use self::log::{Edit, Entries, Entry, Index, Log, Payload, ShownTerm, Slice, WithLog};
+pub use self::log::{
+    Edit, Entries, Entry, Index, Log, Payload, ShownFlag, ShownTerm, Slice, WithLog,
+};
 pub use self::names::{Indices, Name, Votes};
 pub use self::opaque::Opaque;
 pub use self::problem::VotingProblem;

@@ -47,7 +47,8 @@ impl<H: VotingHandlers> Voting<H> {
         cx: &mut Context<'_, Self>,
         handler: impl FnOnce(&mut H, &mut VotingContext<'_, H>),
     ) {
-        let mut host = InGroup { cx, voters: &mut self.voters, sender, next: VecDeque::new() };
+        let mut host =
+            InGroup { cx, voters: &mut self.voters, sender, next: VecDeque::new(), recovery: None };
         host.run(|cx| handler(&mut self.handlers, cx));
         host.finish(&mut self.handlers);
     }
@@ -123,6 +124,8 @@ struct InGroup<'a, 'c, H: VotingHandlers> {
     sender: Option<Process>,
     /// The messages that the process handles next, within this step.
     next: VecDeque<H::Message>,
+    /// In a boot, the report of the log on the disk, until it is made.
+    recovery: Option<OutputOf<H>>,
 }
 
 impl<H: VotingHandlers> InGroup<'_, '_, H> {
@@ -132,7 +135,14 @@ impl<H: VotingHandlers> InGroup<'_, '_, H> {
         handler(&mut VotingContext { config, host: self, has_sender })
     }
 
+    fn report_recovery(&mut self) {
+        if let Some(recovery) = self.recovery.take() {
+            self.cx.output(recovery);
+        }
+    }
+
     fn finish(mut self, handlers: &mut H) {
+        self.report_recovery();
         self.sender = Some(self.cx.me);
         while let Some(message) = self.next.pop_front() {
             self.run(|cx| handlers.on_message(message, cx));
@@ -187,6 +197,11 @@ impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
     }
 
     fn output(&mut self, output: OutputOf<H>) {
+        self.cx.output(output);
+    }
+
+    fn report(&mut self, output: OutputOf<H>) {
+        self.report_recovery();
         self.cx.output(output);
     }
 
@@ -275,12 +290,10 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
     const ROUND_INVARIANT: bool = H::ROUND_INVARIANT;
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
-        if let Some(report) = H::Problem::recovery(cx.stable()) {
-            cx.output(report);
-        }
-
+        let recovery = H::Problem::recovery(cx.stable());
         let mut voters = BTreeMap::new();
-        let mut host = InGroup { cx, voters: &mut voters, sender: None, next: VecDeque::new() };
+        let mut host =
+            InGroup { cx, voters: &mut voters, sender: None, next: VecDeque::new(), recovery };
         let mut handlers = host.run(H::start);
         host.finish(&mut handlers);
         Self { handlers, voters }

@@ -75,6 +75,10 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, H> {
         self.outputs.push(output);
     }
 
+    fn report(&mut self, _: OutputOf<H>) {
+        unreachable!("a proof gets effects");
+    }
+
     fn ballot_above(&mut self, above: Ballot) -> Ballot {
         let answer = dialogue::ask(Question::BallotAbove(number_of(above)));
         ballot_of(dialogue::number(answer, GUESSED_BALLOT))

@@ -3,11 +3,15 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::fmt::{self, Debug};
 
-use quorate_kernel::{Data, Epoch, ProcessSet, Reflect, Renamed, Stable, Value};
+use quorate_kernel::{
+    Bits, Data, DataType, Domain, Epoch, Form, Notation, ProcessSet, Reflect, Renamed, Stable,
+    Term, Value,
+};
 use quorate_threshold::Threshold;
 use quorate_threshold::voting::{
-    Command, Edit, Entries, Index, Log, Name, Outbox, Payload, Slice, WithLog,
+    Command, Edit, Entries, Index, Log, Name, Outbox, Payload, ShownFlag, Slice, WithLog,
 };
 
 use crate::log::raft::ScriptedMembershipChange;
@@ -55,8 +59,46 @@ pub struct Durable {
     pub log: Log,
     /// The commands submitted to this process, in order.
     pub own_commands: Outbox,
-    /// True once there is a record. The first leader then does not lead again after a restart.
-    pub used: bool,
+    /// True once this process has taken its role as first leader, so that it does not resume that
+    /// role after a restart.
+    pub led: Led,
+}
+
+/// A flag that the first leader sets with its first record.
+#[derive(Clone, Copy, Default, Data)]
+#[data(except(Debug, Reflect, Bits))]
+pub struct Led {
+    flag: ShownFlag,
+    /// At the first leader it is equal to the flag. It is also set at the others, so a proof need
+    /// not tell them apart for long.
+    pub(super) has_record: bool,
+}
+
+impl Debug for Led {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.flag.fmt(out)
+    }
+}
+
+impl Reflect for Led {
+    fn to_term(&self, form: Form) -> Term {
+        self.flag.to_term(form)
+    }
+
+    fn data_type() -> DataType {
+        bool::data_type()
+    }
+}
+
+impl Bits for Led {
+    fn bits(&self, domain: Domain) -> u32 {
+        self.flag.bits(domain)
+    }
+
+    fn flip(&mut self, bit: u32, domain: Domain) {
+        self.flag.flip(bit, domain);
+        self.has_record = *self.flag.real();
+    }
 }
 
 impl Durable {
@@ -81,6 +123,7 @@ impl Durable {
 
 /// A disk record that updates the state in stable storage of a minimal Raft server.
 #[derive(Clone, Data)]
+#[data(notation)]
 pub enum Record {
     /// Disk record that stores the current term and the candidate voted for in it.
     Term(Epoch, Option<Name>),
@@ -93,16 +136,30 @@ pub enum Record {
     Led,
 }
 
+impl Notation for Record {
+    fn notation(&self) -> Term {
+        let node = |name, parts: &[&dyn Reflect]| {
+            Term::node(name, parts.iter().map(|part| ("", Term::shown(*part))).collect())
+        };
+        match self {
+            Self::Term(term, vote) => node("Term", &[term, vote]),
+            Self::Log(edit) => node("Log", &[&edit.real().0, &edit.real().1]),
+            Self::OwnCommand(value) => node("OwnCommand", &[value]),
+            Self::Led => node("Led", &[]),
+        }
+    }
+}
+
 impl Stable for Durable {
     type Record = Record;
 
     fn apply(&mut self, record: &Record) {
-        self.used = true;
+        self.led.has_record = true;
         match record {
             Record::Term(term, vote) => (self.term, self.vote) = (*term, *vote),
             Record::Log(edit) => self.log.apply(edit),
             Record::OwnCommand(value) => self.own_commands.push(*value),
-            Record::Led => {}
+            Record::Led => self.led.flag = true.into(),
         }
     }
 
@@ -121,15 +178,28 @@ impl WithLog for Durable {
     }
 }
 
+/// The id of a request for a vote, which the vote repeats. It lets a proof for all terms relate a
+/// vote to the log that it is for. The candidate knows it, so it takes no bits.
+#[derive(Clone, Copy, Data)]
+#[data(except(Bits))]
+pub struct Repeated(pub LogId);
+
+impl Bits for Repeated {
+    fn bits(&self, _: Domain) -> u32 {
+        0
+    }
+
+    fn flip(&mut self, _: u32, _: Domain) {}
+}
+
 /// A message of minimal Raft. The first field is the sender's term, except in `Forward`.
 #[derive(Clone, Data)]
 #[data(except(Message))]
 pub enum Message {
     /// A candidate's request for a vote, with the id of its last log entry.
     RequestVote(Epoch, LogId),
-    /// Message that grants the sender's vote to a candidate in the given term. It repeats the id of
-    /// the request, which lets a proof for all terms relate a vote to the log that it is for.
-    Vote(Epoch, LogId),
+    /// Message that grants the sender's vote to a candidate in the given term.
+    Vote(Epoch, Repeated),
     /// AppendEntries: the new entries with the id of the preceding one, and the leader's commit
     /// index.
     Append(Epoch, Entries, Index),

@@ -4,11 +4,11 @@ use alloc::vec::Vec;
 
 use quorate_kernel::ProcessSet;
 use quorate_problems::LogOutput;
-use quorate_threshold::voting::{Command, Index, Name, Payload};
+use quorate_threshold::voting::{Command, Entry, Index, Name, Payload};
 
 use super::{
-    ANSWER, APPEND, COMMIT, Cx, HEARTBEAT, LeaderState, Message, Node, OVERWRITES, READ,
-    READS_AT_ONCE, READS_BEFORE_TERM, REFUSAL_CONFIRMS, RESEND_FROM_HINT, Role, Timer,
+    ANSWER, ANSWERS_END, APPEND, COMMIT, Cx, HEARTBEAT, LeaderState, Message, Node, OVERWRITES,
+    READ, READS_AT_ONCE, READS_BEFORE_TERM, REFUSAL_CONFIRMS, RESEND_FROM_HINT, Role, Timer,
 };
 
 impl Node {
@@ -32,6 +32,11 @@ impl Node {
     /// Returns the message with all entries after `index`, if `to` is a member of an active
     /// configuration.
     fn entries_after(&self, index: Index, to: Name, cx: &Cx<'_>) -> Option<Message> {
+        let may_be_beyond = cx.has_mutation(ANSWERS_END) || cx.has_mutation(REFUSAL_CONFIRMS);
+        if may_be_beyond && index > cx.log().last_index() {
+            return None;
+        }
+
         let message = || Message::Append(cx.stable().term, cx.log().after(index), self.commit);
         self.is_active(to, cx).then(message)
     }
@@ -45,23 +50,29 @@ impl Node {
         }
 
         cx.cite(APPEND);
-        let before = self.make_room(cx);
+        if cx.has_mutation(OVERWRITES) {
+            let submitted = command.map(|command| *command.real());
+            let item = submitted.map(|it| Payload::Command(it.client, it.number, it.value));
+            return self.append_real(item.unwrap_or(Payload::Noop), cx);
+        }
+
+        let before = cx.log().last_index();
         cx.append(cx.stable().term, command);
         self.replicate_after(before, cx);
     }
 
-    /// Returns the index after which the leader puts a new entry.
-    pub(super) fn make_room(&self, cx: &mut Cx<'_>) -> Index {
-        let last = cx.log().last_index();
-        if cx.has_mutation(OVERWRITES) && last > self.commit {
-            cx.replace_real_entries(*last.previous().real(), Vec::new());
-            return last.previous();
+    /// Appends and replicates an entry that no proof for all sizes can follow.
+    pub(super) fn append_real(&mut self, item: Payload, cx: &mut Cx<'_>) {
+        let mut before = cx.log().last_index();
+        if cx.has_mutation(OVERWRITES) && before > self.commit {
+            before = before.previous();
         }
-        last
+        cx.replace_real_entries(*before.real(), [Entry { term: cx.stable().term, item }].into());
+        self.replicate_after(before, cx);
     }
 
     /// Sends the entries that the leader has just stored, and counts its own copy.
-    pub(super) fn replicate_after(&mut self, before: Index, cx: &mut Cx<'_>) {
+    fn replicate_after(&mut self, before: Index, cx: &mut Cx<'_>) {
         self.draw(cx);
         cx.send_to_each_other(|cx, other| self.entries_after(before, other, cx));
         self.advance_commit(cx);

@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use quorate_kernel::{Figure, Process, ProcessSet};
 use quorate_problems::{MembershipChange, TargetRole};
 use quorate_threshold::Threshold;
-use quorate_threshold::voting::{Entry, Index, Name, Payload, Votes};
+use quorate_threshold::voting::{Index, Name, Payload, Votes};
 
 use super::{
     ANY_TERM, APPEND, CHANGE, CHANGE_BEFORE_TERM, COUNTS_TWICE, Cx, LATEST_CONFIG, Node,
@@ -196,10 +196,7 @@ impl Node {
             cx.cite(CHANGE);
             cx.cite(APPEND);
             cx.cite(LATEST_CONFIG);
-            let before = self.make_room(cx);
-            let entry = Entry { term: cx.stable().term, item: Payload::Members(members) };
-            cx.replace_real_entries(*before.real(), [entry].into());
-            self.replicate_after(before, cx);
+            self.append_real(Payload::Members(members), cx);
         }
     }
 }

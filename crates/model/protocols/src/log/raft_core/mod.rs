@@ -43,7 +43,7 @@ mod data;
 mod leader;
 mod members;
 
-pub use data::{Config, Durable, LogId, Message, Record, Timer};
+pub use data::{Config, Durable, Led, LogId, Message, Record, Repeated, Timer};
 
 rules! {
     TERM = "5.1": "If a message has a later term, then store that term, clear votedFor, and become \
@@ -274,6 +274,14 @@ impl Node {
     }
 
     fn on_request_vote(&mut self, last: LogId, cx: &mut Cx<'_>) {
+        // A leader has voted for itself, unless it has one of these bugs. The test of its vote says
+        // so too, but a proof cannot tell two names apart.
+        let is_fickle =
+            [VOTES_TWICE, OWN_VOTE_UNSTORED, STAYS_LEADER].map(|bug| cx.has_mutation(bug));
+        if matches!(self.role, Role::Leader(_)) && !is_fickle.contains(&true) {
+            return;
+        }
+
         let vote = cx.stable().vote;
         if vote.is_some_and(|voted| voted != cx.sender()) && !cx.has_mutation(VOTES_TWICE) {
             return;
@@ -298,10 +306,8 @@ impl Node {
             cx.persist(Record::Term(cx.stable().term, Some(cx.sender())));
             self.draw(cx);
         }
-        if !matches!(self.role, Role::Leader(_)) {
-            self.reset_election_timer(cx);
-        }
-        cx.reply(Message::Vote(cx.stable().term, last));
+        self.reset_election_timer(cx);
+        cx.reply(Message::Vote(cx.stable().term, Repeated(last)));
     }
 
     fn on_vote(&mut self, last: LogId, cx: &mut Cx<'_>) {
@@ -446,7 +452,7 @@ impl VotingHandlers for Node {
             cx.output(LogOutput::Members { slot: 0, members });
         }
 
-        if !cx.stable().used && cx.is_special() {
+        if !cx.stable().led.has_record && cx.is_special() {
             cx.persist(Record::Led);
             new.role = Role::Leader(LeaderState::default());
             cx.lead(term);
@@ -499,7 +505,7 @@ impl VotingHandlers for Node {
 
         match message {
             Message::RequestVote(_, last) => self.on_request_vote(last, cx),
-            Message::Vote(_, last) => self.on_vote(last, cx),
+            Message::Vote(_, Repeated(last)) => self.on_vote(last, cx),
             Message::Append(_, entries, commit) => self.on_append(entries, commit, cx),
             Message::Accepted(_, through) => self.on_accepted(through, cx),
             Message::Rejected(_, through) => self.on_rejected(through, cx),
