@@ -940,6 +940,7 @@ class Slot(NamedTuple):
     command: int
 
 Place = Slot
+Record = Slot | Entry
 
 class Pair(tuple, enum.Enum):
     FIRST = (1, 2)
@@ -1033,6 +1034,15 @@ class Node(q.Protocol, n=1, f=0):
         ("Votes.Phase.OPEN", "Commits.Phase.OPEN", "x != Votes.Phase.OPEN", "inconclusive"),
         ("Votes.Phase.OPEN", "Votes.Phase.SHUT", "x = Votes.Phase.SHUT", "violated"),
         ("None", "value", "x = 2", "inconclusive"),
+        ("'idle'", "'COMMIT'", "x = commit", "inconclusive"),
+        ("[]", "['COMMIT']", "x has commit", "inconclusive"),
+        ("None", "Vote.NO + 1", "x = Yes", "inconclusive"),
+        ("[]", "Vote and [Slot(3, 1)]", "x = [Yes(1)]", "inconclusive"),
+        ("[]", "'Record' and [Slot(3, 1)]", "x = [Record]", "inconclusive"),
+        ("None", "None", "x.trm > 1", "inconclusive"),
+        ("None", "Slot(0, 1)", "x.term > 1", "proved"),
+        ("None", "'put commit' and None", "x = put.commit", "inconclusive"),
+        ("None", "Vote and None", "x = Vote(7)", "inconclusive"),
         ("None", "'db.example'", "x = db.example", "violated"),
         ("None", "'committed' and {1: Step.committed}", "x = {1: committed}", "inconclusive"),
         ("None", "'NIL' and (1, NIL)", "x = (1, NIL)", "inconclusive"),
@@ -1080,6 +1090,8 @@ def test_an_object_differs_from_an_operand_only_evidently(first, later, conditio
         ("x = Votes.Leader", 'Votes has no member "Leader", but only Ok, Phase, Work'),
         ("x = [Vote.STOP]", 'Vote has no member "STOP", but only NO, YES'),
         ("x = Slot(trm=1, command=2)", 'Slot has no field "trm", but only term, command'),
+        ("x = Entry(trm=1)", 'Entry has no field "trm"'),
+        ("x = Slot(1, term=2)", "Slot has term twice here"),
         ("x = Slot(1, 2, 3)", "Slot has 3 arguments here, but fewer fields"),
         ("x = Nonsense.Ok", "the code has no Nonsense"),
         ("x = Votes.Vote.YES", 'Votes has no member "Vote"'),

@@ -340,6 +340,8 @@ pub enum Note {
     NeverMatched(&'static str, BTreeSet<String>),
     #[display("The condition names {word}, but the code has no such word{hint}")]
     UnknownWord { word: String, hint: String },
+    #[display("The condition names {_0}, which is neither a record of the code nor in any run.")]
+    UnknownName(String),
     #[display("The condition names {word}, but the code never assigns that to {field}.")]
     UnassignedWord { word: String, field: &'static str },
     #[display("The condition compares {_0} with data of another type than it has in any run.")]
@@ -715,6 +717,7 @@ impl Note {
                 | Self::LastingPartition
                 | Self::FixedChoices
                 | Self::UnknownWord { .. }
+                | Self::UnknownName(_)
                 | Self::UnassignedWord { .. }
                 | Self::OtherForm(_)
                 | Self::NoHolder(_)

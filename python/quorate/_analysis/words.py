@@ -7,6 +7,7 @@ and only the code can tell that there is no such word.
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import enum
 import inspect
 import re
@@ -77,6 +78,9 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
     """Returns the classes and the constants that a word, or a path like `Votes.Ok`, stands for."""
     members = _visible_members(inspection)
     visible = {id(member): member for _, member in members if isinstance(member, type)}
+    for _, member in members:
+        if issubclass(type(member), enum.Enum):
+            visible[id(type(member))] = type(member)
 
     first, *others_of_path = word.split(".")
     things = _things_called(first, members)
@@ -97,7 +101,12 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
     signatures = set(map(_positional_parameters, named))
     parameters = signatures.pop() if len(signatures) == 1 else None
 
-    constants = [member for name, member in members if name == word]
+    # A condition may write a member of an `Enum` in other capitals.
+    constants = [
+        member
+        for name, member in members
+        if name == word or issubclass(type(member), enum.Enum) and name.lower() == word.lower()
+    ]
     for cls in visible.values():
         if _is_first_value(cls, word):
             del constants[list(map(id, constants)).index(id(vars(cls)[word]))]
@@ -111,17 +120,40 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
         parameters=parameters,
         is_constant=is_constant,
         members=following if things else None,
-        fields=_fields_of(named[0]) if len(named) == 1 else None,
+        fields=_fields_of_any(named),
         has_twin=any(_are_twins(cls, other) for cls in named for other in visible.values()),
     )
 
 
+def _fields_of_any(classes: list[type]) -> list[str] | None:
+    """Returns the names that a field of one of some classes may have, if all those are known."""
+    names: dict[str, None] = {}
+    for cls in classes:
+        fields = _fields_of(cls)
+        if fields is None:
+            return None
+        names.update(dict.fromkeys(fields))
+    return list(names) if classes else None
+
+
 def _fields_of(cls: type) -> list[str] | None:
-    """Returns the fields of a dataclass or of a named tuple."""
-    fields = inspect.getattr_static(cls, "__dataclass_fields__", None)
-    if issubclass(cls, tuple):
-        fields = inspect.getattr_static(cls, "_fields", None)
-    return list(map(str, fields)) if isinstance(fields, dict | tuple) else None
+    """Returns the fields of a record, or all names in the methods of a plain class of the user."""
+    declared = inspect.getattr_static(cls, "__dataclass_fields__", None)
+    if isinstance(declared, dict):
+        return [field.name for field in dataclasses.fields(cls)]
+
+    declared = inspect.getattr_static(cls, "_fields", None)
+    if issubclass(cls, tuple) and isinstance(declared, tuple):
+        return list(map(str, declared))
+
+    bases = vars(type)["__mro__"].__get__(cls)[:-1]
+    if not all(map(_is_users, bases)):
+        return None
+    names = list(_positional_parameters(cls) or ())
+    for member in (member for base in bases for member in vars(base).values()):
+        if type(member) is types.FunctionType:
+            names += member.__code__.co_names
+    return names
 
 
 def _are_twins(one: type, other: type) -> bool:
@@ -179,6 +211,9 @@ def _is_other_data(value: object, name: str) -> bool:
     """Returns true if a constant stands for something other than the text that is its name."""
     if isinstance(value, int | float | str):
         return value != name
+    # An alias such as `Reply = Ack | Nack` stands for classes.
+    if type(value).__module__ == "typing" or type(value) in (types.UnionType, types.GenericAlias):
+        return True
     return name.isupper() and not isinstance(value, type | types.ModuleType | types.FunctionType)
 
 

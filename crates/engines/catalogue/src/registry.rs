@@ -109,7 +109,7 @@ pub struct WordMeaning {
     pub is_constant: bool,
     /// The names that can follow it after a dot, if it stands for anything.
     pub members: Option<Vec<String>>,
-    /// The fields of its class, if that is one dataclass or one named tuple.
+    /// The names that the fields of its classes may have, if those are written in Python.
     pub fields: Option<Vec<String>>,
     /// Whether it is an `Enum`, and another one has the same name and the same members.
     pub has_twin: bool,

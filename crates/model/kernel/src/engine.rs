@@ -141,6 +141,7 @@ pub fn epoch_of(ballot: Ballot) -> Epoch {
 
 /// Returns the number of an epoch, which counts from 1.
 pub fn epoch_number(epoch: Epoch) -> u32 {
+    opaque::note_report_of_number();
     epoch.number()
 }
 
@@ -227,10 +228,10 @@ pub fn has_other_ballots(datum: &impl Hash, keys: &[u64]) -> bool {
     opaque::hashed_ballots(datum).iter().any(|key| *key != 0 && keys.binary_search(key).is_err())
 }
 
-/// Runs a handler without a [`Context`]. Returns true if the handler has printed or encoded a
-/// ballot, or has made one from a number.
+/// Runs a handler without a [`Context`]. Returns true if the handler has printed, encoded or
+/// reported a ballot, or has made one from a number.
 pub fn run_with_opaque_ballots(handler: impl FnOnce()) -> bool {
-    opaque::run_as_handler(handler)
+    opaque::run_as_anonymous_handler(handler)
 }
 
 /// Returns the round that a process has reached, whether it reports a round or a ballot.

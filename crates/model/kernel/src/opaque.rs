@@ -16,6 +16,8 @@ use crate::{Coded, DataType, DecodeError, Form, Reader, Reflect, Term, Writer};
 enum Running {
     Engine,
     Handler,
+    /// A handler that may not even report the number of an epoch to the monitors.
+    AnonymousHandler,
     /// A handler that has read the number of a ballot, or has made a ballot from a number.
     HandlerThatReadsNumbers,
     /// The function [`hashed_ballots`].
@@ -82,6 +84,21 @@ pub(crate) fn run_as_handler(handler: impl FnOnce()) -> bool {
     thread::with_running(Cell::get) == Running::HandlerThatReadsNumbers
 }
 
+/// Does the same for a handler whose context makes its reports, so that it needs no number at all.
+pub(crate) fn run_as_anonymous_handler(handler: impl FnOnce()) -> bool {
+    let _restore = Restore::after(Running::AnonymousHandler);
+    handler();
+    thread::with_running(Cell::get) == Running::HandlerThatReadsNumbers
+}
+
+/// Notes that the number of an epoch is being taken for a report.
+#[inline]
+pub(crate) fn note_report_of_number() {
+    if thread::with_running(Cell::get) == Running::AnonymousHandler {
+        note_use_of_number();
+    }
+}
+
 /// Runs code of an engine within a handler. What that reads of ballots, the protocol has not read.
 #[inline]
 pub(crate) fn run_as_engine(engine: impl FnOnce()) {
@@ -93,7 +110,7 @@ pub(crate) fn run_as_engine(engine: impl FnOnce()) {
 #[inline]
 pub(crate) fn note_use_of_number() {
     thread::with_running(|running| {
-        if running.get() == Running::Handler {
+        if matches!(running.get(), Running::Handler | Running::AnonymousHandler) {
             running.set(Running::HandlerThatReadsNumbers);
         }
     });
@@ -104,7 +121,7 @@ pub(crate) fn note_use_of_number() {
 pub(crate) fn may_hash(key: u64) -> bool {
     match thread::with_running(Cell::get) {
         Running::Engine => true,
-        Running::Handler | Running::HandlerThatReadsNumbers => false,
+        Running::Handler | Running::AnonymousHandler | Running::HandlerThatReadsNumbers => false,
         Running::Listing => {
             thread::with_listed(|listed| listed.borrow_mut().push(key));
             false

@@ -401,6 +401,7 @@ impl Report {
                     ImpossibleOperand::UnassignedWord { word, field } => {
                         Note::UnassignedWord { word, field }
                     }
+                    ImpossibleOperand::UnknownName(name) => Note::UnknownName(name),
                     ImpossibleOperand::OtherForm(field) => Note::OtherForm(field),
                     ImpossibleOperand::NoHolder(clause) => Note::NoHolder(clause),
                 }));

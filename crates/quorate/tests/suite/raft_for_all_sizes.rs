@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use quorate::Result;
-use quorate::kernel::{Data, Mutation};
+use quorate::kernel::engine::{self, HandlerEvent};
+use quorate::kernel::{Annotations, Data, Effects, FirstChoice, Mutation};
 use quorate::prelude::*;
-use quorate::problems::{LogOutput, LogRequest};
+use quorate::problems::{LogOutput, LogPosition, LogRequest};
 use quorate::threshold::theorem::{FaultKind, Resilience, Sizes, Theorem};
 use quorate::threshold::voting::{
     AnonymousCode, Edit, Entries, Index, Indices, Log, Name, Votes, WithLog,
@@ -31,6 +32,8 @@ struct Disk {
     has_voted: bool,
     log: Log,
     is_new: bool,
+    /// With one bug, an edit is not applied, and this log is taken in its place.
+    backup: Option<Log>,
 }
 
 #[derive(Clone, Data)]
@@ -38,6 +41,7 @@ enum Record {
     Term(Epoch, bool),
     Log(Edit),
     Wipe,
+    Backup,
 }
 
 impl Stable for Disk {
@@ -47,7 +51,11 @@ impl Stable for Disk {
         self.is_new = false;
         match record {
             Record::Term(term, has_voted) => (self.term, self.has_voted) = (*term, *has_voted),
-            Record::Log(edit) => self.log.apply(edit),
+            Record::Log(edit) => match &self.backup {
+                Some(backup) => self.log = backup.clone(),
+                None => self.log.apply(edit),
+            },
+            Record::Backup => self.backup = Some(self.log.clone()),
             Record::Wipe => self.log = Log::default(),
         }
     }
@@ -123,6 +131,7 @@ impl Server {
         match cx.config.0.as_str() {
             "reads-index" => _ = index.real(),
             "reads-size" => _ = cx.real_group(),
+            "reads-term" => _ = LogPosition::new(0, cx.stable().term).term,
             "prints-index" => _ = index.to_string(),
             "hashes-name" => _ = std::collections::HashSet::from([me]),
             "orders-names" => _ = BTreeSet::from([me, me]),
@@ -133,14 +142,17 @@ impl Server {
                 _ = (votes.clone(), votes);
             }
             "sends-votes" => cx.send_to_others((Epoch::default(), Rpc::Report(votes))),
-            "compares-in-loop" => cx.send_to_each_other(|_, other| {
-                (other == me).then_some((Epoch::default(), Rpc::Refusal))
+            "compares-in-loop" => cx.send_to_each_other(&Self::Follower, &me, |_, me, other, _| {
+                (other == *me).then_some((Epoch::default(), Rpc::Refusal))
             }),
+            "restores-log" => match cx.stable().backup.as_ref() {
+                Some(backup) => _ = cx.splice(&backup.after(Index::default())),
+                None => cx.persist(Record::Backup),
+            },
             "wipes-log" => cx.persist(Record::Wipe),
             "writes-entries" => cx.replace_real_entries(0, Vec::new()),
             "outputs" => cx.output(LogOutput::Noop { slot: 1 }),
             "names-timer" => cx.set_timer(Some(index.previous()), 1),
-            "uses-voters" => _ = cx.voters(()).has_reached(&Threshold::majority()),
             _ => {}
         }
     }
@@ -172,10 +184,6 @@ impl VotingHandlers for Server {
         Ok(Bug(setup.text("bug").unwrap_or_default().into()))
     }
 
-    fn requests(_: &Setup, _: &Bug, _: &[Option<Value>]) -> Vec<Request<LogRequest>> {
-        Vec::new()
-    }
-
     fn first_storage(_: Name, term: Epoch) -> Option<Disk> {
         Some(Disk { term, has_voted: true, is_new: true, ..Disk::default() })
     }
@@ -193,6 +201,14 @@ impl VotingHandlers for Server {
         Self::Follower
     }
 
+    fn on_input(&mut self, _: Value, cx: &mut Cx<'_>) {
+        cx.cancel_timer(None);
+    }
+
+    fn on_request(&mut self, _: LogRequest, cx: &mut Cx<'_>) {
+        cx.cancel_timer(None);
+    }
+
     fn on_timer(&mut self, _: Option<Index>, cx: &mut Cx<'_>) {
         cx.set_timer_with_backoff(None, 50_000);
         let term = cx.stable().term;
@@ -208,6 +224,9 @@ impl VotingHandlers for Server {
     }
 
     fn on_message(&mut self, (term, message): (Epoch, Rpc), cx: &mut Cx<'_>) {
+        if has("uses-voters", cx) {
+            cx.voters(()).add_sender();
+        }
         if term > cx.stable().term {
             cx.persist(Record::Term(term, false));
             *self = Self::Follower;
@@ -318,6 +337,7 @@ fn what_a_proof_cannot_follow_is_refused() {
     for (bug, reason) in [
         ("reads-index", "of raft_for_all_sizes.rs looks into an index"),
         ("reads-size", "of raft_for_all_sizes.rs needs n and f"),
+        ("reads-term", "reads its number"),
         ("prints-index", "prints an index"),
         ("hashes-name", "hashes the name"),
         ("orders-names", "compares the name"),
@@ -326,6 +346,7 @@ fn what_a_proof_cannot_follow_is_refused() {
         ("copies-votes", "copies a set of votes"),
         ("sends-votes", "keep them in memory"),
         ("compares-in-loop", "depends on a comparison"),
+        ("restores-log", "does not apply it"),
         ("wipes-log", "a record changes the log"),
         ("writes-entries", "without append or splice"),
         ("outputs", "makes an output itself"),
@@ -335,6 +356,33 @@ fn what_a_proof_cannot_follow_is_refused() {
     ] {
         let why = unproved(bug).expect_err(bug);
         assert!(why.contains(reason), "{bug}: {why}");
+    }
+}
+
+/// A theorem has seen only writes of the values in the domain.
+#[test]
+fn anonymous_handlers_get_no_other_request() {
+    let group = Group { n: 3, f: 1 };
+    let is_handled = |bug: &str, request: LogRequest| {
+        let mut setup = Setup::of(group, Domain::BINARY);
+        setup.settings.push(("bug".into(), bug.into()));
+        let config = Voting::<Server>::configure(&setup).expect("it takes any setting");
+
+        let (mut state, mut disk, mut timers) = (None, Disk::default(), 0);
+        for event in [HandlerEvent::Boot, HandlerEvent::Input(request)] {
+            let (mut effects, notes) =
+                (Effects::<Voting<Server>>::default(), Annotations::new(false));
+            let who = (Process(1), group, &config);
+            engine::step(who, &mut state, event, &mut disk, &mut effects, &mut FirstChoice, &notes);
+            let mut released = effects.store(|_| Ok::<(), ()>(())).expect("nothing is written");
+            timers = released.timers().count();
+        }
+        timers > 0
+    };
+
+    assert!(is_handled("", LogRequest::Write(Value(1))));
+    for request in [LogRequest::Write(Value(2)), LogRequest::Read] {
+        assert!(!is_handled("", request.clone()) && is_handled("needs-group", request));
     }
 }
 

@@ -47,7 +47,8 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
     fn on_input(&mut self, input: Value, cx: &mut VotingContext<'_, Self>) {}
 
     /// Handles any other request, such as a read. If the settings
-    /// [are anonymous](VotingHandlers::is_anonymous), those are dropped.
+    /// [are anonymous](VotingHandlers::is_anonymous), those are dropped, and so is a write of a
+    /// value outside the domain.
     fn on_request(&mut self, request: InputOf<Self>, cx: &mut VotingContext<'_, Self>) {}
 
     /// Handles a message from any process, possibly this one.
@@ -75,13 +76,14 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
         setup.standard(Self::describe().parameters)
     }
 
-    /// Returns the requests of a run in the real group. A replicated log must define it.
+    /// Returns the requests of a run of a replicated log, in the real group. By default there are
+    /// none. In consensus, each process gets its input at the start.
     fn requests(
         setup: &Setup,
         config: &Self::Config,
         inputs: &[Option<Value>],
     ) -> Vec<Request<InputOf<Self>>> {
-        Request::cast(Request::at_start(inputs.iter().copied()))
+        Vec::new()
     }
 
     /// Returns the stable storage of each process before its first boot, if a run of a replicated

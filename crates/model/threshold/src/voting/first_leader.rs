@@ -48,6 +48,11 @@ fn datum(patterns: &mut Patterns, part: Appointment) -> Result<Datum, String> {
     patterns.datum(part, |part| format!("Appointment::{part:?}"))
 }
 
+/// Returns true if each run begins with a leader. Proofs and runs must agree on that.
+pub(super) fn exists<H: VotingHandlers>() -> bool {
+    H::first_storage(Name::default(), epoch_of(ballot_of(1))).is_some()
+}
+
 pub(super) fn declare(shared: &mut Shared) {
     assert_eq!(shared.variables.len(), STANDING, "a protocol with a first leader has one role");
     for (name, kind) in

@@ -4,7 +4,7 @@
 
 use alloc::vec::Vec;
 
-use quorate_kernel::{Epoch, Group};
+use quorate_kernel::{Data, Epoch, Group};
 use quorate_problems::{LogOutput, ReplicatedLog};
 
 use super::commands::{Command, Commands};
@@ -44,16 +44,25 @@ where
 
     /// Sends each other process the message that is made for its name, if there is one. A proof
     /// refuses a step in which `message` compares names or indices.
-    pub fn send_to_each_other(&mut self, message: impl Fn(&Self, Name) -> Option<H::Message>) {
+    ///
+    /// That function gets the state and one further argument. It is no closure, because one could
+    /// count its calls, and so learn n.
+    pub fn send_to_each_other<A: Data>(
+        &mut self,
+        state: &H,
+        argument: &A,
+        message: fn(&H, &A, Name, &Self) -> Option<H::Message>,
+    ) {
         if dialogue::is_in_proof() {
-            if let Some(message) = dialogue::in_loop(|| message(self, Name::of(Meaning::Unknown))) {
+            let any = Name::of(Meaning::Unknown);
+            if let Some(message) = dialogue::in_loop(|| message(state, argument, any, self)) {
                 self.host.send(Audience::Others, message);
             }
             return;
         }
 
         for other in self.host.group().others(self.me().real) {
-            if let Some(message) = message(self, other.into()) {
+            if let Some(message) = message(state, argument, other.into(), self) {
                 self.host.send_to(other, message);
             }
         }
@@ -82,7 +91,7 @@ where
     pub fn reply_for_first(
         &mut self,
         commands: &Commands,
-        message: impl Fn(&Self, Command) -> H::Message,
+        message: fn(&Self, Command) -> H::Message,
     ) {
         if dialogue::is_in_proof() {
             self.reply(dialogue::in_loop(|| message(self, Command::of(Meaning::Unknown))));
@@ -158,7 +167,9 @@ where
 
         let meaning = edit.symbol.map(|symbol| symbol.meaning);
         self.host.persist(H::Stable::record_of(edit));
-        if matches!(meaning, Some(Meaning::Edit(_, after)) if after != self.log().handle()) {
+        let stored = self.log().symbol.map(|symbol| symbol.meaning);
+        if matches!(meaning, Some(Meaning::Edit(_, after)) if stored != Some(Meaning::Handle(after)))
+        {
             dialogue::refuse("the record of an edit does not apply it to the log".into());
         }
     }

@@ -7,11 +7,13 @@ use core::any::TypeId;
 
 use quorate_kernel::{
     Ballot, Composition, Context, Cost, Data, Description, Domain, Epoch, Field, Fields, Figure,
-    FirstBallot, Group, Lemma, Mutation, Part, Process, ProcessSet, Protocol, Request, RuleId,
-    Setup, Value,
+    FirstBallot, Group, Lemma, Mutation, Part, Problem, Process, ProcessSet, Protocol, Request,
+    RuleId, Setup, Value,
 };
+use quorate_problems::ReplicatedLog;
 
 use super::context::{Host, InputOf, LogEffect, OutputOf, RecordOf, VotingContext, VotingHandlers};
+use super::first_leader;
 use super::machine::{Audience, Party};
 use super::names::Name;
 use super::problem::VotingProblem;
@@ -301,9 +303,10 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
 
     fn on_input(&mut self, input: InputOf<H>, cx: &mut Context<'_, Self>) {
         match H::Problem::proposal(input) {
-            Ok(value) => self.step(None, cx, |handlers, cx| handlers.on_input(value, cx)),
             // A theorem about these settings has seen no such request.
+            Ok(value) if cx.config.is_anonymous && !cx.config.domain.contains(value) => {}
             Err(_) if cx.config.is_anonymous => {}
+            Ok(value) => self.step(None, cx, |handlers, cx| handlers.on_input(value, cx)),
             Err(request) => self.step(None, cx, |handlers, cx| handlers.on_request(request, cx)),
         }
     }
@@ -334,11 +337,16 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
         config: &Self::Config,
         inputs: &[Option<Value>],
     ) -> Vec<Request<InputOf<H>>> {
+        // A theorem about consensus gives each process one input.
+        if H::Problem::NAME != <ReplicatedLog>::NAME {
+            return Request::cast(Request::at_start(inputs.iter().copied()));
+        }
         H::requests(setup, &config.of_handlers, inputs)
     }
 
     fn initial_storage(config: &Self::Config, first: FirstBallot) -> H::Stable {
-        H::first_storage(config.special.into(), first.epoch()).unwrap_or_default()
+        let storage = H::first_storage(config.special.into(), first.epoch());
+        storage.filter(|_| first_leader::exists::<H>()).unwrap_or_default()
     }
 
     fn lemmas(config: &Self::Config) -> Vec<Lemma<Self>> {

@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use core::cell::OnceCell;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::engine::{ballots_in, epoch_of, has_other_ballots, run_with_opaque_ballots};
+use quorate_kernel::engine::{ballots_in, has_other_ballots, run_with_opaque_ballots};
 use quorate_kernel::{
     Composition, Domain, Fields, Message, Mutation, Part, Problem, Protocol, Renamed, Setup,
     Stable, Style, Term, Value, humanise,
@@ -26,9 +26,8 @@ use super::machine::{
     Answer, Claim, Datum, Effects, Event, Machine, OwnRequirement, Pattern, Question, Reply,
     Variable, VariableKind,
 };
-use super::names::Name;
 use super::opaque::Opaque;
-use super::patterns::{Patterns, ballot_of, number_of};
+use super::patterns::{Patterns, number_of};
 use super::problem::VotingProblem;
 use super::protocol::{Voting, VotingConfig};
 use super::recorder::Recorder;
@@ -54,7 +53,8 @@ const REPORTED: [(&str, Claim); 3] = [
     ("leader-completeness", Claim::CompleteLeaders),
 ];
 
-const READS_BALLOT: &str = "a handler prints or encodes a ballot; only copy and compare them";
+const READS_BALLOT: &str =
+    "a handler prints or encodes a ballot, or reads its number; only copy and compare them";
 
 /// Runs code that may panic, and returns the text of its panic. This crate cannot catch one.
 pub type Catch = fn(&mut dyn FnMut()) -> Result<(), String>;
@@ -413,7 +413,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             let (name, kind) = ("next input".into(), VariableKind::Timer);
             shared.variables.push(Variable { name, kind, initial: shared.nothing });
         }
-        if H::first_storage(Name::default(), epoch_of(ballot_of(1))).is_some() {
+        if first_leader::exists::<H>() {
             if !shared.has_log {
                 return Err("it has a first storage, which needs the problem ReplicatedLog".into());
             }

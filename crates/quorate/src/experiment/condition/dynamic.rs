@@ -95,13 +95,13 @@ pub(super) fn check(literal: &Literal, words: &Vocabulary) -> Result<(), String>
     }
 }
 
-/// Refuses an argument for which a dataclass or a named tuple has no field.
+/// Refuses an argument for which a class has no field.
 fn check_arguments(
     class: &str,
     given: &[(&str, Literal)],
     words: &Vocabulary,
 ) -> Result<(), String> {
-    let Some(fields) = words.meanings.get(class).and_then(|meaning| meaning.fields.as_ref()) else {
+    let Some(fields) = words.fields(class) else {
         return Ok(());
     };
 
@@ -111,6 +111,14 @@ fn check_arguments(
             return Err(unknown(&format!("{class} has no field"), keyword, known));
         }
     }
+    let parameters = words.meanings[class].parameters.as_deref().unwrap_or_default();
+    let positions = given.iter().filter(|(keyword, _)| keyword.is_empty()).count();
+    let mut by_position = parameters.iter().take(positions);
+    if let Some(field) = by_position.find(|field| given.iter().any(|(keyword, _)| keyword == field))
+    {
+        return Err(format!("{class} has {field} twice here"));
+    }
+
     if given.len() > fields.len() {
         return Err(format!("{class} has {} arguments here, but fewer fields", given.len()));
     }
@@ -175,13 +183,41 @@ pub(super) fn named_words(literal: &Literal, words: &Vocabulary) -> Vec<String> 
     }
 }
 
+/// Returns a class or a path of a literal that the code does not evidently have. A test with one
+/// may be true in some run, but is never proved false.
+pub(super) fn doubtful_name<'l>(literal: &'l Literal, words: &Vocabulary) -> Option<&'l str> {
+    let source = literal.source;
+    match &literal.syntax {
+        Syntax::Quoted(_) => None,
+        Syntax::Bare => {
+            let is_path = source.contains('.') && number(source).is_none();
+            let owner = source.rsplit_once('.').map_or(source, |(owner, _)| owner);
+            let is_known = words.named_value(source).is_some() || words.members(owner).is_some();
+            (is_path && !is_known).then_some(source)
+        }
+        Syntax::Tuple(items) | Syntax::List(items) | Syntax::Set(items) => {
+            items.iter().find_map(|item| doubtful_name(item, words))
+        }
+        Syntax::Map(entries) => {
+            let mut parts = entries.iter().flat_map(|(key, value)| [key, value]);
+            parts.find_map(|part| doubtful_name(part, words))
+        }
+        Syntax::Call(class, _)
+            if !matches!(*class, "set" | "frozenset") && words.fields(class).is_none() =>
+        {
+            Some(class)
+        }
+        Syntax::Call(_, fields) => fields.iter().find_map(|(_, field)| doubtful_name(field, words)),
+    }
+}
+
 /// Returns true if a literal that differs from `content` may be meant for it all the same. One that
 /// Python could read means what it means there. But a word without quotes is a guess at the data,
 /// and so may be the capitals and the brackets around it.
 pub(super) fn may_mean(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
     let is_guess = |word: &str| {
         let is_process = read_id(word).is_ok();
-        is_process || number(word).is_none() && word != "None" && words.named_value(word).is_none()
+        is_process || number(word).is_none() && word != "None"
     };
     leaves::unquoted(literal).any(is_guess) && resembles(literal, content, words)
 }
@@ -495,7 +531,9 @@ pub(super) fn has(content: &Term, wanted: &Term, name: &str) -> Match {
     let may_be_meant = |term: &Term| match term {
         Term::Text(text) => {
             let mut parts = text.split(|letter: char| !letter.is_alphanumeric());
-            is_text(term) || text.contains(&formatted) || parts.any(|part| part == name)
+            is_text(term)
+                || text.contains(&formatted)
+                || parts.any(|part| part.eq_ignore_ascii_case(name))
         }
         // A term has the name of a member of an `Enum`, and not the data that it stands for.
         Term::Node(Node { members: [_, ..], .. }) => true,

@@ -115,6 +115,12 @@ impl FieldTest {
         }
     }
 
+    /// Returns a class or a path of the operand of a dynamic field that the code may lack.
+    pub(super) fn doubtful_name(&self, words: &Vocabulary) -> Option<&str> {
+        let Test::EqualsDynamic(literal) = &self.test else { return None };
+        dynamic::doubtful_name(literal, words)
+    }
+
     /// Returns true if the operand is a text in quotes.
     pub(super) fn is_quoted(&self) -> bool {
         matches!(self.test, Test::EqualsDynamic(Literal { syntax: Syntax::Quoted(_), .. }))
@@ -141,8 +147,13 @@ impl FieldTest {
     /// Returns whether the content of a dynamic field has the form of the operand, if that can be
     /// told.
     pub(super) fn has_form_of(&self, content: &Term, words: &Vocabulary) -> Option<bool> {
-        let Test::EqualsDynamic(literal) = &self.test else { return None };
-        dynamic::has_form_of(literal, self.part(content).ok()??, words)
+        // Nothing shows that the name of a part is spelt right until some content has that part.
+        let Some(part) = self.part(content).ok()? else { return self.is_dynamic.then_some(false) };
+        let form = match &self.test {
+            Test::EqualsDynamic(literal) => dynamic::has_form_of(literal, part, words),
+            _ => None,
+        };
+        form.or((!self.path.is_empty()).then_some(true))
     }
 
     /// Refuses a test that does not fit what a Python attribute holds at the start. An order or

@@ -73,6 +73,8 @@ pub(crate) enum Ambiguity {
 pub(crate) enum ImpossibleOperand {
     /// The code has no such word. The hint ends a sentence, with a similar word if there is one.
     UnknownWord { word: String, hint: String },
+    /// The code has no class with known fields, or no path, of this name.
+    UnknownName(String),
     /// The code assigns only other constants to the field.
     UnassignedWord { word: String, field: &'static str },
     /// This field has had only data of other forms.
@@ -228,6 +230,10 @@ impl Condition {
                 let near = hint(&word, known.iter().map(String::as_str));
                 let hint = if near.is_empty() { ".".into() } else { near };
                 return Some(ImpossibleOperand::UnknownWord { word, hint });
+            }
+
+            if let Some(name) = test.doubtful_name(&self.words) {
+                return Some(ImpossibleOperand::UnknownName(name.into()));
             }
 
             let mut assigned = protocol.assigned_words.iter();

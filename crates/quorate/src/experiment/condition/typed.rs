@@ -44,6 +44,11 @@ impl Vocabulary {
         self.meanings.get(path)?.members.as_deref()
     }
 
+    /// Returns the names that the fields of a class may have, if those are known.
+    pub(super) fn fields(&self, class: &str) -> Option<&[String]> {
+        self.meanings.get(class)?.fields.as_deref()
+    }
+
     /// Returns true if another `Enum` has the name and the members of the one at a path.
     pub(super) fn has_twin(&self, path: &str) -> bool {
         self.meanings.get(path).is_some_and(|meaning| meaning.has_twin)

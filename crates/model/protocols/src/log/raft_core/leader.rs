@@ -24,14 +24,14 @@ impl Node {
         let last = cx.log().last_index();
         let missing = cx.stable().own_commands.missing_from(cx.log(), last, cx.me());
         if missing.first().is_none() {
-            cx.send_to_each_other(|cx, other| self.entries_after(last.previous(), other, cx));
+            cx.send_to_each_other(self, &last.previous(), Self::entries_after);
         }
         cx.handle_each(missing, Message::Forward);
     }
 
     /// Returns the message with all entries after `index`, if `to` is a member of an active
     /// configuration.
-    fn entries_after(&self, index: Index, to: Name, cx: &Cx<'_>) -> Option<Message> {
+    fn entries_after(&self, &index: &Index, to: Name, cx: &Cx<'_>) -> Option<Message> {
         let may_be_beyond = cx.has_mutation(ANSWERS_END) || cx.has_mutation(REFUSAL_CONFIRMS);
         if may_be_beyond && index > cx.log().last_index() {
             return None;
@@ -74,7 +74,7 @@ impl Node {
     /// Sends the entries that the leader has just stored, and counts its own copy.
     fn replicate_after(&mut self, before: Index, cx: &mut Cx<'_>) {
         self.draw(cx);
-        cx.send_to_each_other(|cx, other| self.entries_after(before, other, cx));
+        cx.send_to_each_other(self, &before, Self::entries_after);
         self.advance_commit(cx);
     }
 
@@ -95,7 +95,7 @@ impl Node {
         let Role::Leader(lead) = &self.role else { return };
         cx.cite(RESEND_FROM_HINT);
         let confirmed = lead.match_index.get(cx.sender());
-        if let Some(message) = self.entries_after(through.max(confirmed), cx.sender(), cx) {
+        if let Some(message) = self.entries_after(&through.max(confirmed), cx.sender(), cx) {
             cx.reply(message);
         }
     }
@@ -123,8 +123,9 @@ impl Node {
             return self.append(None, cx);
         }
 
-        cx.send_to_each_other(|cx, other| {
-            self.entries_after(lead.match_index.get(other), other, cx)
+        cx.send_to_each_other(self, &(), |node, (), other, cx| {
+            let Role::Leader(lead) = &node.role else { return None };
+            node.entries_after(&lead.match_index.get(other), other, cx)
         });
         for &read in lead.reads.keys() {
             cx.send_to_others(Message::ConfirmLeader(cx.stable().term, read));
