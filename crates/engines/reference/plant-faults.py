@@ -213,8 +213,8 @@ BALLOT_FAULTS = [
      "a_representative_"),
     # These three once gave false proofs.
     (HASH, "crates/model/kernel/src/opaque.rs",
-     "Running::Handler | Running::HandlerThatReadsNumbers => false,",
-     "Running::Handler | Running::HandlerThatReadsNumbers => ON,",
+     "Running::AnonymousHandler | Running::HandlerThatReadsNumbers => false,",
+     "Running::AnonymousHandler | Running::HandlerThatReadsNumbers => ON,",
      GRAMMAR),
     (IDLE_DRAW, LAYERS + "steps.rs",
      "(footprint.needs_judging() || !is_exact)",

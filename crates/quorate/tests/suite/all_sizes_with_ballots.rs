@@ -150,8 +150,9 @@ impl VotingHandlers for Synod {
     }
 
     fn on_timer(&mut self, (): (), cx: &mut VotingContext<'_, Self>) {
-        let last =
-            if cx.config.bug == "same-ballot" { Ballot::default() } else { cx.stable().mine };
+        // With the bug too the step has seen its last ballot, and may draw one that is no higher.
+        let last = cx.stable().mine;
+        let last = if cx.config.bug == "same-ballot" { Ballot::default() } else { last };
         let mine = cx.ballot_above(last);
         cx.persist(Disk { mine, ..cx.stable().0.clone() });
         *self = Self { best: None, is_preparing: true };

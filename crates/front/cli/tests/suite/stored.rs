@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::program::{ProgramOutput, assert_rejected, quorate, run_args, temp_folder, write_file};
 
 /// Runs of the catalogue's protocols, each saved as a trace and as a script, and their verdicts.
-const RUNS: [(&str, &str); 9] = [
+const RUNS: [(&str, &str); 10] = [
     ("rounds-crash", "violated: agreement"),
     ("rounds-flip", "holds"),
     ("rounds-lies", "violated: ic2"),
@@ -15,6 +15,7 @@ const RUNS: [(&str, &str); 9] = [
     ("network-partition", "holds"),
     ("network-restart", "holds"),
     ("raft-core", "holds"),
+    ("raft-core-mutant", "violated: log-agreement"),
 ];
 
 fn stored(name: &str) -> String {
@@ -117,7 +118,7 @@ fn the_question_of_an_outdated_certificate_is_answered_anew() {
         ("e10b095d/ballots", "proved for all n > 2f and all ballots"),
         ("e10b095d/all-sizes", "proved safe for all n > 2f"),
         ("2bf086be/ballots-all-sizes", "proved safe for all n > 2f and all ballots"),
-        ("2bf086be/ballots-raft-core", "proved for all"),
+        ("2bf086be/ballots-raft-core", "proved for all terms: election-safety"),
     ] {
         let output = run_args(&["prove", "verify", &stored(&format!("{name}.json"))]);
         assert_begins(&output, 0, claim);

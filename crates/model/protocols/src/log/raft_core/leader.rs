@@ -80,8 +80,13 @@ impl Node {
 
     pub(super) fn on_accepted(&mut self, through: Index, cx: &mut Cx<'_>) {
         let Role::Leader(lead) = &mut self.role else { return };
-        if lead.match_index.get(cx.sender()) < through {
-            lead.match_index.set(cx.sender(), through);
+        let known = lead.match_index.get(cx.sender());
+        if through < known {
+            return;
+        }
+
+        lead.match_index.set(cx.sender(), through);
+        if through > known {
             self.draw(cx);
             self.advance_commit(cx);
         }
