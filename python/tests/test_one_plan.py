@@ -1046,7 +1046,7 @@ class Node(q.Protocol, n=1, f=0):
         ("None", "'db.example'", "x = db.example", "violated"),
         ("None", "'committed' and {1: Step.committed}", "x = {1: committed}", "inconclusive"),
         ("None", "'NIL' and (1, NIL)", "x = (1, NIL)", "inconclusive"),
-        ("'idle'", "Decision.STOP.name", "x = stop", "inconclusive"),
+        ("None", "Decision.STOP.name", "x = stop", "inconclusive"),
         ("'idle'", "Decision.STOP.name", "x = 'Stop'", "proved"),
         ("'idle'", "('prepared', 1)", "x = prepared", "inconclusive"),
         ("[]", "[('put', 1)]", "x = [put]", "inconclusive"),

@@ -21,8 +21,8 @@ from quorate._api import values as package_values
 from quorate._source.places import is_library
 
 
-def words_of(inspection: Inspection) -> list[str]:
-    """Returns the words in the texts and the names of classes that handlers can reach."""
+def words_of(inspection: Inspection, with_members: bool = True) -> list[str]:
+    """Returns the words in the texts, the classes and the `Enum` members that handlers reach."""
     pending: list[Any] = [function.__code__ for function in inspection.functions]
     pending += [function.__defaults__ for function in inspection.functions]
     pending += inspection.classes
@@ -50,7 +50,7 @@ def words_of(inspection: Inspection) -> list[str]:
         elif issubclass(kind, enum.EnumMeta):
             # A condition may write a member in another case, as diagrams do.
             pending.append(thing.__name__)
-            for name in thing.__members__:
+            for name in thing.__members__ if with_members else ():
                 pending += [name, name.lower(), name.capitalize(), name.upper()]
         elif issubclass(kind, type):
             texts.add(thing.__name__)
@@ -101,12 +101,13 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
     signatures = set(map(_positional_parameters, named))
     parameters = signatures.pop() if len(signatures) == 1 else None
 
-    # A condition may write a member of an `Enum` in other capitals.
-    constants = [
-        member
-        for name, member in members
-        if name == word or issubclass(type(member), enum.Enum) and name.lower() == word.lower()
-    ]
+    # Unless the code has that very word, it may be a member of an `Enum` in other capitals.
+    constants = [member for name, member in members if name == word]
+    alike = [member for name, member in members if name.lower() == word.lower()]
+    alike = [member for member in alike if issubclass(type(member), enum.Enum)]
+    if alike and word not in words_of(inspection, with_members=False):
+        constants += alike
+
     for cls in visible.values():
         if _is_first_value(cls, word):
             del constants[list(map(id, constants)).index(id(vars(cls)[word]))]
@@ -212,7 +213,8 @@ def _is_other_data(value: object, name: str) -> bool:
     if isinstance(value, int | float | str):
         return value != name
     # An alias such as `Reply = Ack | Nack` stands for classes.
-    if type(value).__module__ == "typing" or type(value) in (types.UnionType, types.GenericAlias):
+    is_of_typing = type(value).__module__ == "typing" and not isinstance(value, type)
+    if is_of_typing or type(value) in (types.UnionType, types.GenericAlias):
         return True
     return name.isupper() and not isinstance(value, type | types.ModuleType | types.FunctionType)
 

@@ -23,7 +23,7 @@ use crate::engine::{
     claims_in_other_models,
 };
 use crate::error::{Error, Result};
-use crate::evidence::{Evidence, Finding, Source, Stop};
+use crate::evidence::{Evidence, Finding, OpenReason, Source, Stop};
 use crate::experiment::{Experiment, Required};
 use crate::judge::{is_in_scope, is_settled};
 use crate::note::Note;
@@ -37,6 +37,8 @@ use crate::work::Work;
 const ASKED_WORK: Work = Work::seconds(60.0);
 /// The work of a theorem that nobody has asked for, unless there is a larger budget.
 const USUAL_WORK: Work = Work::seconds(4.0);
+/// The same for a mutant of consensus. A harmless one is proved as soon as the protocol itself.
+const MUTANT_WORK: Work = Work::seconds(1.5);
 /// The same if a search has answered the question already.
 const FURTHER_WORK: Work = Work::seconds(0.3);
 /// The work of the search that takes the place of random runs in synchronous rounds.
@@ -73,7 +75,8 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     }
 
     // A mutant is made to have a bug, and a proof about ballots takes a second to fail.
-    if is_plain_mutant_with_ballots(asked) {
+    let is_mutant = is_plain_mutant_with_ballots(asked);
+    if is_mutant {
         let ledger = scheduler.ask("first search", asked, find_shallow_bugs)?;
         if ledger.violation().is_some() {
             scheduler.adopt(ledger.evidence);
@@ -81,7 +84,8 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
         }
     }
 
-    let usual = asked.resources.time.map_or(USUAL_WORK, Work::of_proofs_within).max(USUAL_WORK);
+    let least = if is_mutant && !has_log(asked) { MUTANT_WORK } else { USUAL_WORK };
+    let usual = asked.resources.time.map_or(least, Work::of_proofs_within).max(least);
     let work = if is_answered { FURTHER_WORK } else { usual };
     let mut theorem = match scheduler.attempt("theorem", asked, Engine::Theorem, Some(work)) {
         Ok(theorem) => theorem,
@@ -89,6 +93,15 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
         Err(Error::Question { .. }) => Evidence::new(asked),
         Err(error) => return Err(error),
     };
+
+    // Safety without a proof is likely to be violated, and the long tests of a theorem of
+    // termination must not come before the search for that run.
+    let is_suspect = |(required, finding): &(Required, Finding)| {
+        !required.class.is_progress() && matches!(finding, Finding::Open(OpenReason::Unproved))
+    };
+    if theorem.is_of_all_ballots() && theorem.findings.iter().any(is_suspect) {
+        theorem.findings.retain(|(required, _)| required.name != TERMINATION);
+    }
 
     // The later stages take over what is not proved, so the prover's reasons are of no interest.
     theorem
