@@ -141,7 +141,9 @@ def _fields_of(cls: type) -> list[str] | None:
     """Returns the fields of a record, or all names in the methods of a plain class of the user."""
     declared = inspect.getattr_static(cls, "__dataclass_fields__", None)
     if isinstance(declared, dict):
-        return [field.name for field in dataclasses.fields(cls)]
+        # An `InitVar` is an argument, although it is no field.
+        fields = [field.name for field in dataclasses.fields(cls)]
+        return fields + list(_positional_parameters(cls) or ())
 
     declared = inspect.getattr_static(cls, "_fields", None)
     if issubclass(cls, tuple) and isinstance(declared, tuple):

@@ -191,8 +191,10 @@ pub(super) fn doubtful_name<'l>(literal: &'l Literal, words: &Vocabulary) -> Opt
         Syntax::Quoted(_) => None,
         Syntax::Bare => {
             let is_path = source.contains('.') && number(source).is_none();
-            let owner = source.rsplit_once('.').map_or(source, |(owner, _)| owner);
-            let is_known = words.named_value(source).is_some() || words.members(owner).is_some();
+            let (owner, name) = source.rsplit_once('.').unwrap_or_default();
+            let mut members = words.members(owner).unwrap_or_default().iter();
+            let is_known = words.named_value(source).is_some()
+                || members.any(|member| member.eq_ignore_ascii_case(name));
             (is_path && !is_known).then_some(source)
         }
         Syntax::Tuple(items) | Syntax::List(items) | Syntax::Set(items) => {
@@ -225,7 +227,14 @@ pub(super) fn may_mean(literal: &Literal, content: &Term, words: &Vocabulary) ->
 /// Returns true if a literal has the data of `content`, at least in other capitals, in other
 /// brackets, or as the word that the data begins with.
 fn resembles(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
-    let is_equal = |literal: &Literal, term: &Term| equals(literal, term, words) != Match::No;
+    let is_equal = |literal: &Literal, term: &Term| {
+        let name = match term {
+            Term::Value(value) => words.values.get(usize::from(value.0)),
+            _ => None,
+        };
+        name.is_some_and(|name| name.to_lowercase() == literal.source.to_lowercase())
+            || equals(literal, term, words) != Match::No
+    };
     let like = |literal: &Literal, term: &Term| Match::from(resembles(literal, term, words));
     let are_parts_alike = match (&literal.syntax, content) {
         (Syntax::Tuple(items), Term::Tuple(terms)) | (Syntax::List(items), Term::List(terms)) => {
@@ -244,13 +253,9 @@ fn resembles(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
         {
             (fields_equal((name, given), object, words, like) != Match::No).into()
         }
-        _ => {
-            return is_equal(literal, content)
-                || leaves::begins_with(content, literal)
-                || leaves::are_alike(literal, content, is_equal);
-        }
+        _ => (is_equal(literal, content) || leaves::begins_with(content, literal)).into(),
     };
-    are_parts_alike == Match::Yes
+    are_parts_alike == Match::Yes || leaves::are_alike(literal, content, is_equal)
 }
 
 /// Returns whether `content` is what `literal` stands for. `.min(Match::Unclear)` turns a "yes"

@@ -22,7 +22,7 @@ impl Leaf<'_> {
             Self::Data(Term::None) => "None",
             Self::Data(_) => return false,
         };
-        name.eq_ignore_ascii_case(word)
+        name.to_lowercase() == word.to_lowercase()
     }
 }
 
@@ -85,14 +85,15 @@ pub(super) fn unquoted(literal: &Literal) -> impl Iterator<Item = &str> {
 /// Returns true if a literal is a single word, with which the leaves of `content` begin.
 pub(super) fn begins_with(content: &Term, literal: &Literal) -> bool {
     let word = match &literal.syntax {
-        Syntax::Bare => literal.source,
+        Syntax::Bare => literal.source.rsplit('.').next().unwrap_or(literal.source),
         Syntax::Quoted(text) => text,
         _ => return false,
     };
 
     let mut leaves = Vec::new();
     of_content(content, &mut leaves);
-    word != "None" && leaves.first().is_some_and(|leaf| leaf.is_called(word))
+    let is_called = |leaf: &Leaf<'_>| leaf.is_called(word) || leaf.is_called(literal.source);
+    word != "None" && leaves.first().is_some_and(is_called)
 }
 
 /// Returns true if the leaves are the same, except for their capitals or as `is_equal` says.
