@@ -41,8 +41,9 @@ fn check(path: &str, text: &str) -> Vec<String> {
     let is_in = |name: &str| path.contains(&format!("/{name}/src/"));
     let (is_rust, is_no_std) = (path.ends_with(".rs"), NO_STD_CRATES.into_iter().any(is_in));
     // These modules need a variable of the thread, and do without one where there is no `std`.
-    let may_use_std =
-        path.ends_with("/kernel/src/opaque.rs") || path.ends_with("/kernel/src/instant.rs");
+    let may_use_std = ["/kernel/src/opaque.rs", "/kernel/src/instant.rs", "/voting/dialogue.rs"]
+        .iter()
+        .any(|file| path.ends_with(file));
     let mut found = Vec::new();
     if is_no_std && path.ends_with("/lib.rs") && !text.contains("\n#![no_std]\n") {
         found.push(format!("{path}:1: this crate must say #![no_std]"));

@@ -122,8 +122,8 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     Ok(())
 }
 
-/// Returns true if the searches are cheaper than the theorem. One about logs takes seconds, in which
-/// compiled code is searched within small bounds, or shows the bug of a mutant.
+/// Returns true if the searches are cheaper than the theorem. One about logs takes seconds, in
+/// which compiled code is searched within small bounds, or shows the bug of a mutant.
 pub(super) fn comes_last(asked: &Experiment) -> bool {
     let is_small = asked.mutant.is_some() || asked.is_bounded() && asked.group.n <= SMALL_GROUP_MAX;
     has_log(asked) && asked.capabilities.handler_cost == 1 && is_small

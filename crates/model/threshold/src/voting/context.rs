@@ -4,16 +4,17 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
+use quorate_kernel::engine::epoch_of;
 use quorate_kernel::{
-    Ballot, Bits, Cost, Data, Description, Epoch, Fields, Figure, Group, Lemma, Message, Mutation,
+    Ballot, Bits, Cost, Data, Description, Epoch, Fields, Figure, Group, Message, Mutation,
     Problem, Process, Reflect, Renamed, Request, RuleId, Setup, Stable, Value,
 };
 
 use super::dialogue;
 use super::machine::{Audience, Commit, Handle, Party};
 use super::names::Name;
+use super::patterns::ballot_of;
 use super::problem::VotingProblem;
-use super::protocol::Voting;
 use crate::formula::Threshold;
 
 /// One process of a consensus protocol or of a replicated log, or one part of the former, that
@@ -92,9 +93,14 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
         None
     }
 
-    /// Returns the statements that explain a proof for all ballots in one group.
-    fn lemmas(config: &Self::Config) -> Vec<Lemma<Voting<Self>>> {
-        Vec::new()
+    /// Returns a statement that explains a proof for all ballots in one group, if there is one.
+    fn lemma(config: &Self::Config) -> Option<&'static str> {
+        None
+    }
+
+    /// Returns true if that [lemma](quorate_kernel::Lemma) holds for these processes.
+    fn keeps_lemma(config: &Self::Config, processes: &[(&Self, &Self::Stable)]) -> bool {
+        true
     }
 
     /// Returns the current ballot, for search bounds and diagrams.
@@ -112,6 +118,11 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
     fn cost(group: Group, config: &Self::Config, special_input: Option<Value>) -> Option<Cost> {
         None
     }
+}
+
+/// Returns true if each run begins with a leader. Proofs and runs must agree on that.
+pub(super) fn has_first_leader<H: VotingHandlers>() -> bool {
+    H::first_storage(Name::default(), epoch_of(ballot_of(1))).is_some()
 }
 
 pub(super) type RecordOf<H> = <<H as VotingHandlers>::Stable as Stable>::Record;

@@ -10,8 +10,7 @@ use alloc::vec::Vec;
 use core::cell::{Cell, RefCell};
 use core::panic::Location;
 
-use super::machine::{Answer, Datum, LogQuestion, Party, Question, Reply};
-use super::symbols::Visit;
+use super::machine::{Answer, Datum, Handle, LogQuestion, Party, Question, Reply};
 
 /// The most questions that a handler may ask after one that has no answer.
 const GUESSES_MAX: usize = 1_000;
@@ -25,6 +24,19 @@ pub(super) enum Running {
     Handler,
     /// A [`Visit`] of the symbols of a datum.
     Visit,
+}
+
+/// The state of one pass over the symbols of a datum.
+#[derive(Default)]
+pub(super) struct Visit {
+    pub(super) is_loading: bool,
+    /// The names, registers and handles that are still to be loaded, or that have been found.
+    pub(super) parts: Datum,
+    pub(super) count: u16,
+    /// If each handle has a variable of its own, the variable of the next one.
+    pub(super) next_slot: Option<u8>,
+    /// Each of those variables that gets a new handle.
+    pub(super) changed_slots: Vec<(u8, Handle)>,
 }
 
 #[derive(Default)]

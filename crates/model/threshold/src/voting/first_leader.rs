@@ -16,7 +16,7 @@ use super::dialogue;
 use super::machine::{Audience, Datum, Event, Party, Question, Variable, VariableKind};
 use super::names::Name;
 use super::patterns::{Patterns, ballot_of};
-use super::roles::{DISK, MEMORY, NEXT_INPUT, Shared, Step, run_handler};
+use super::step::{DISK, MEMORY, NEXT_INPUT, Shared, Step, run_handler};
 use super::symbols::Meaning;
 use crate::formula::Threshold;
 
@@ -46,11 +46,6 @@ enum Appointment {
 
 fn datum(patterns: &mut Patterns, part: Appointment) -> Result<Datum, String> {
     patterns.datum(part, |part| format!("Appointment::{part:?}"))
-}
-
-/// Returns true if each run begins with a leader. Proofs and runs must agree on that.
-pub(super) fn exists<H: VotingHandlers>() -> bool {
-    H::first_storage(Name::default(), epoch_of(ballot_of(1))).is_some()
 }
 
 pub(super) fn declare(shared: &mut Shared) {

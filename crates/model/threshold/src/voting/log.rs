@@ -32,8 +32,8 @@ pub type Entries = Opaque<Slice>;
 pub type Edit = Opaque<(u64, Vec<Entry>)>;
 
 /// A copy of the stored term in a volatile state, for diagrams and for
-/// [`ballot`](super::VotingHandlers::ballot). A proof knows nothing of it, which saves it the orders
-/// of one more term.
+/// [`ballot`](super::VotingHandlers::ballot). A proof knows nothing of it, which saves it the
+/// orders of one more term.
 pub type ShownTerm = Opaque<Epoch>;
 
 /// A flag that only diagrams show. A proof knows nothing of it, and so has half the states.

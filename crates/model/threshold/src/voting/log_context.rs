@@ -168,7 +168,8 @@ where
         let meaning = edit.symbol.map(|symbol| symbol.meaning);
         self.host.persist(H::Stable::record_of(edit));
         let stored = self.log().symbol.map(|symbol| symbol.meaning);
-        if matches!(meaning, Some(Meaning::Edit(_, after)) if stored != Some(Meaning::Handle(after)))
+        if let Some(Meaning::Edit(_, after)) = meaning
+            && stored != Some(Meaning::Handle(after))
         {
             dialogue::refuse("the record of an edit does not apply it to the log".into());
         }

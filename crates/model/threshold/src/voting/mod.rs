@@ -23,6 +23,7 @@ mod problem;
 mod protocol;
 mod recorder;
 mod roles;
+mod step;
 mod symbols;
 
 pub use self::commands::{Command, Commands, Outbox, Submission};

@@ -92,6 +92,17 @@ impl<T: Content> Opaque<T> {
         }
     }
 
+    /// Does what the current pass over the symbols of a datum does with this part.
+    fn visit(&mut self) {
+        if symbols::is_loading() {
+            return self.symbol.iter_mut().for_each(symbols::load_next);
+        }
+
+        let kept = self.unread().filter(|variable| symbols::is_next_slot(*variable));
+        let symbol = symbols::extract_next(kept.map_or_else(|| self.meaning(), Meaning::Unread));
+        *self = Self { real: T::default(), symbol: Some(symbol) };
+    }
+
     /// Returns true if a proof knows nothing of the datum, and so nothing of its order.
     fn is_unknown(&self) -> bool {
         dialogue::is_in_proof() && self.symbol.is_some_and(|it| it.meaning == Meaning::Unknown)
@@ -239,7 +250,7 @@ impl<T: Content> Renamed for Opaque<T> {
         match dialogue::running() {
             Running::Engine => self.real.rename(by),
             Running::Handler => Self::reveal("renames"),
-            Running::Visit => symbols::visit(self),
+            Running::Visit => self.visit(),
         }
     }
 }

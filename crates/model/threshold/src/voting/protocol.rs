@@ -12,8 +12,9 @@ use quorate_kernel::{
 };
 use quorate_problems::ReplicatedLog;
 
-use super::context::{Host, InputOf, LogEffect, OutputOf, RecordOf, VotingContext, VotingHandlers};
-use super::first_leader;
+use super::context::{
+    Host, InputOf, LogEffect, OutputOf, RecordOf, VotingContext, VotingHandlers, has_first_leader,
+};
 use super::machine::{Audience, Party};
 use super::names::Name;
 use super::problem::VotingProblem;
@@ -33,11 +34,6 @@ pub struct Voting<H, Tally = <H as VotingHandlers>::Tally> {
 pub struct NoVoters;
 
 impl<H: VotingHandlers> Voting<H> {
-    /// Returns the state of the handlers.
-    pub fn handlers(&self) -> &H {
-        &self.handlers
-    }
-
     fn has_voters() -> bool {
         TypeId::of::<H::Tally>() != TypeId::of::<NoVoters>()
     }
@@ -346,11 +342,16 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
 
     fn initial_storage(config: &Self::Config, first: FirstBallot) -> H::Stable {
         let storage = H::first_storage(config.special.into(), first.epoch());
-        storage.filter(|_| first_leader::exists::<H>()).unwrap_or_default()
+        storage.filter(|_| has_first_leader::<H>()).unwrap_or_default()
     }
 
     fn lemmas(config: &Self::Config) -> Vec<Lemma<Self>> {
-        H::lemmas(&config.of_handlers)
+        let Some(text) = H::lemma(&config.of_handlers) else { return Vec::new() };
+        let config = config.of_handlers.clone();
+        alloc::vec![Lemma::new(text, move |all: &[(Self, H::Stable)], _| {
+            let processes = Vec::from_iter(all.iter().map(|(state, disk)| (&state.handlers, disk)));
+            H::keeps_lemma(&config, &processes)
+        })]
     }
 
     fn domain(config: &Self::Config) -> Domain {

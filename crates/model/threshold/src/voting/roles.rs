@@ -12,15 +12,15 @@ use alloc::vec::Vec;
 use core::cell::OnceCell;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::engine::{ballots_in, has_other_ballots, run_with_opaque_ballots};
+use quorate_kernel::engine::{ballots_in, has_other_ballots};
 use quorate_kernel::{
-    Composition, Domain, Fields, Message, Mutation, Part, Problem, Protocol, Renamed, Setup,
-    Stable, Style, Term, Value, humanise,
+    Composition, Domain, Message, Mutation, Part, Problem, Protocol, Renamed, Setup, Style, Term,
+    Value, humanise,
 };
 use quorate_problems::ReplicatedLog;
 
-use super::context::{LogEffect, VotingContext, VotingHandlers};
-use super::dialogue::{self, Running};
+use super::context::{LogEffect, VotingContext, VotingHandlers, has_first_leader};
+use super::dialogue;
 use super::first_leader::{self, Standing};
 use super::machine::{
     Answer, Claim, Datum, Effects, Event, Machine, OwnRequirement, Pattern, Question, Reply,
@@ -31,19 +31,11 @@ use super::patterns::{Patterns, number_of};
 use super::problem::VotingProblem;
 use super::protocol::{Voting, VotingConfig};
 use super::recorder::Recorder;
+use super::step::{
+    DISK, MEMORY, NEXT_INPUT, OF_MEMORY, Shared, Step, fields_text, run_handler, value_name,
+    without_voters,
+};
 use super::symbols::{Meaning, Parts, SLOTS};
-
-/// The variables of the first role. Those of each further role follow.
-pub(super) const MEMORY: usize = 0;
-pub(super) const DISK: usize = 1;
-
-/// A process with a log has one role. These are the first [slots](SLOTS) of its two variables.
-const OF_MEMORY: u8 = 2;
-const OF_DISK: u8 = OF_MEMORY + SLOTS;
-
-/// Such a process may get any number of inputs. So this variable is a timer that runs as long as
-/// the process does, and stands for the next input.
-pub(super) const NEXT_INPUT: usize = (OF_DISK + SLOTS) as usize;
 
 /// The requirements of a replicated log that rest on the reports of its context. The first is the
 /// one leadership.
@@ -52,9 +44,6 @@ const REPORTED: [(&str, Claim); 3] = [
     ("log-matching", Claim::UniqueEntries),
     ("leader-completeness", Claim::CompleteLeaders),
 ];
-
-const READS_BALLOT: &str =
-    "a handler prints or encodes a ballot, or reads its number; only copy and compare them";
 
 /// Runs code that may panic, and returns the text of its panic. This crate cannot catch one.
 pub type Catch = fn(&mut dyn FnMut()) -> Result<(), String>;
@@ -145,23 +134,6 @@ where
     }
 }
 
-/// What the roles of a machine have in common.
-pub(super) struct Shared {
-    pub(super) patterns: Patterns,
-    pub(super) variables: Vec<Variable>,
-    /// The pattern of the id of each timer, by its variable. That is its content while it runs.
-    timers: BTreeMap<usize, Pattern>,
-    /// The content of a memory before the boot, and of a timer that does not run.
-    pub(super) nothing: Pattern,
-    /// The content of a slot that has a handle.
-    slot: Pattern,
-    /// For the pattern of each memory and disk, the variable after the last slot that it uses.
-    ends_of_slots: BTreeMap<Pattern, u8>,
-    domain: Domain,
-    has_log: bool,
-    has_first_leader: bool,
-}
-
 /// One role, without its types.
 trait Role {
     /// Appends the variables of this role.
@@ -172,66 +144,6 @@ trait Role {
 
     /// Runs a handler of the role with this index, and adds its effects.
     fn run(&self, index: usize, step: &mut Step<'_>) -> Result<(), String>;
-}
-
-/// One step of a process.
-pub(super) struct Step<'a> {
-    pub(super) event: &'a Event,
-    pub(super) shared: &'a mut Shared,
-    pub(super) effects: Effects,
-}
-
-impl Step<'_> {
-    pub(super) fn write(&mut self, variable: usize, content: Datum) {
-        self.effects.writes.retain(|(written, _)| *written != variable);
-
-        // With a log the prover's work grows with the writes, and most steps change little.
-        let before = dialogue::known_fact(&Question::Variable(variable));
-        let is_as_before = matches!(before, Some(Answer::Content(before)) if before == content);
-        if !(is_as_before && self.shared.has_log) {
-            self.effects.writes.push((variable, content));
-        }
-    }
-
-    /// Writes a memory or a disk, and those of its slots that have changed.
-    fn write_parts(&mut self, variable: usize, parts: Parts) {
-        // A step that has not read the variable writes its first content.
-        let end_before = match dialogue::known_fact(&Question::Variable(variable)) {
-            Some(Answer::Content(before)) => {
-                self.shared.ends_of_slots.get(&before.pattern).copied()
-            }
-            _ => None,
-        };
-        let pattern = parts.datum.pattern;
-        self.write(variable, parts.datum);
-        let Some(end) = parts.end_of_slots else { return };
-        self.shared.ends_of_slots.insert(pattern, end);
-
-        for (slot, handle) in parts.changed_slots {
-            let content =
-                Datum { pattern: self.shared.slot, logs: [handle][..].into(), ..Datum::default() };
-            self.write(slot.into(), content);
-        }
-        for slot in end..end_before.unwrap_or(0) {
-            self.write(slot.into(), Datum { pattern: self.shared.nothing, ..Datum::default() });
-        }
-    }
-
-    pub(super) fn write_disk(&mut self, variable: usize, disk: impl Stable) -> Result<(), String> {
-        let mut parts = self.shared.patterns.with_slots(disk, fields_text, Some(OF_DISK))?;
-        parts.datum = without_voters(parts.datum)?;
-
-        // An earlier record of this step may have changed a slot that this disk has as it was.
-        let slots = usize::from(OF_DISK)..NEXT_INPUT;
-        self.effects.writes.retain(|(written, _)| !self.shared.has_log || !slots.contains(written));
-        self.write_parts(variable, parts);
-        Ok(())
-    }
-
-    fn value_index(&self, value: Value) -> Result<u8, String> {
-        let index = u8::try_from(value.0).ok().filter(|_| self.shared.domain.contains(value));
-        index.ok_or_else(|| format!("a handler outputs {value}, which cannot be proposed"))
-    }
 }
 
 struct TypedRole<H: VotingHandlers> {
@@ -248,28 +160,8 @@ enum HandlerEvent<H: VotingHandlers> {
     Message(H::Message),
 }
 
-/// Runs code of the protocol.
-pub(super) fn run_handler(handler: impl FnOnce()) -> Result<(), String> {
-    if dialogue::run_as(Running::Handler, || run_with_opaque_ballots(handler)) {
-        return Err(READS_BALLOT.into());
-    }
-    Ok(())
-}
-
 /// The state of the handlers, and the names of the sets of voters that are not empty.
 type Memory<H> = (H, BTreeSet<<H as VotingHandlers>::Tally>);
-
-fn value_name(value: Value) -> String {
-    value.to_string()
-}
-
-fn fields_text<T: Fields>(data: &T) -> String {
-    let mut texts = Vec::new();
-    data.fields(&mut |name, field| {
-        texts.push(format!("{name} {}", Term::shown(field).text(Style::Full, &value_name)));
-    });
-    texts.join(", ")
-}
 
 fn memory_text<H: VotingHandlers>((handlers, tallies): &Memory<H>) -> String {
     if tallies.is_empty() {
@@ -368,14 +260,6 @@ fn write_disks<H: VotingHandlers>(
     Ok(())
 }
 
-/// Refuses a message or a disk that has a set of votes or a table.
-fn without_voters(datum: Datum) -> Result<Datum, String> {
-    if !datum.voters.is_empty() {
-        return Err("votes or a table of indices are stored or sent; keep them in memory".into());
-    }
-    Ok(datum)
-}
-
 impl<H: VotingHandlers> Role for TypedRole<H> {
     fn declare(&self, shared: &mut Shared) -> Result<(), String> {
         let path = core::any::type_name::<H>();
@@ -413,7 +297,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             let (name, kind) = ("next input".into(), VariableKind::Timer);
             shared.variables.push(Variable { name, kind, initial: shared.nothing });
         }
-        if first_leader::exists::<H>() {
+        if has_first_leader::<H>() {
             if !shared.has_log {
                 return Err("it has a first storage, which needs the problem ReplicatedLog".into());
             }

@@ -1,4 +1,4 @@
-//! What stands for an [`Opaque`] in a proof, and how that gets into a [`Datum`] and out of it.
+//! What stands for opaque data in a proof, and how that gets into a [`Datum`] and out of it.
 
 use alloc::format;
 use alloc::string::String;
@@ -8,9 +8,8 @@ use core::hash::Hash;
 use quorate_kernel::engine::has_other_ballots;
 use quorate_kernel::{Renamed, Renaming};
 
-use super::dialogue::{self, Running};
+use super::dialogue::{self, Running, Visit};
 use super::machine::{Datum, Handle, Party};
-use super::opaque::{Content, Opaque};
 
 /// The characters around the number of a symbol in a text. No text of a user has them.
 const MARKS: (char, char) = ('\u{e000}', '\u{e001}');
@@ -65,19 +64,6 @@ pub(super) fn fill_in(mut text: String, logs: &[String]) -> String {
         text = text.replace(&format!("{}{handle}{}", MARKS.0, MARKS.1), log);
     }
     text
-}
-
-/// The state of one pass over the symbols of a datum.
-#[derive(Default)]
-pub(super) struct Visit {
-    is_loading: bool,
-    /// The names, registers and handles that are still to be loaded, or that have been found.
-    parts: Datum,
-    count: u16,
-    /// If each handle has a variable of its own, the variable of the next one.
-    next_slot: Option<u8>,
-    /// Each of those variables that gets a new handle.
-    changed_slots: Vec<(u8, Handle)>,
 }
 
 /// The variables for the chains and indices of a memory or a disk, from the first on. Most steps
@@ -147,18 +133,21 @@ pub(super) fn count() {
     dialogue::with(|dialogue| dialogue.visit.count = dialogue.visit.count.wrapping_add(1));
 }
 
-/// Does what the current pass does with one opaque part.
-pub(super) fn visit<T: Content>(part: &mut Opaque<T>) {
-    if dialogue::with(|dialogue| dialogue.visit.is_loading) {
-        if let Some(Symbol { meaning, .. }) = &mut part.symbol {
-            dialogue::with(|dialogue| load_one(meaning, &mut dialogue.visit.parts));
-        }
-        return;
-    }
+pub(super) fn is_loading() -> bool {
+    dialogue::with(|dialogue| dialogue.visit.is_loading)
+}
 
-    let slot = dialogue::with(|dialogue| dialogue.visit.next_slot);
-    let kept = part.unread().filter(|variable| slot == Some(*variable));
-    let meaning = match kept.map_or_else(|| part.meaning(), Meaning::Unread) {
+pub(super) fn load_next(symbol: &mut Symbol) {
+    dialogue::with(|dialogue| load_one(&mut symbol.meaning, &mut dialogue.visit.parts));
+}
+
+pub(super) fn is_next_slot(variable: u8) -> bool {
+    dialogue::with(|dialogue| dialogue.visit.next_slot == Some(variable))
+}
+
+/// Moves the meaning of the next opaque part into the datum, and returns its blank symbol.
+pub(super) fn extract_next(meaning: Meaning) -> Symbol {
+    let meaning = match meaning {
         Meaning::Counted(handle) => Meaning::Handle(handle),
         Meaning::Itself => Meaning::Stored(dialogue::is_owner(Party::Itself)),
         Meaning::Sender => Meaning::Stored(dialogue::is_owner(Party::Sender)),
@@ -169,12 +158,11 @@ pub(super) fn visit<T: Content>(part: &mut Opaque<T>) {
         meaning => meaning,
     };
 
-    let symbol = dialogue::with(|dialogue| {
+    dialogue::with(|dialogue| {
         let visit = &mut dialogue.visit;
         visit.count += 1;
         Symbol { position: visit.count, meaning: extract_one(meaning, visit) }
-    });
-    *part = Opaque { real: T::default(), symbol: Some(symbol) };
+    })
 }
 
 /// Moves a meaning into a datum, and returns the blank that stays in its place.

@@ -17,10 +17,9 @@ use std::cmp::Ordering;
 
 use quorate_kernel::{Node, Process, Term, Value};
 
-use super::field_test::unknown;
 use super::leaves;
 use super::literal::{Literal, Syntax, find_variant, in_field_order};
-use super::typed::{Vocabulary, read_bool};
+use super::typed::{Vocabulary, read_bool, unknown};
 use crate::script::read_id;
 
 /// The result of a test. In this order, `min` is "and" and `max` is "or" (Kleene's logic).
@@ -125,8 +124,8 @@ fn check_arguments(
     Ok(())
 }
 
-/// Refuses a path through a class, such as `Votes.Ok`, unless each name is a member of what precedes
-/// it. Other words with dots may be a text.
+/// Refuses a path through a class, such as `Votes.Ok`, unless each name is a member of what
+/// precedes it. Other words with dots may be a text.
 fn check_path(path: &str, words: &Vocabulary) -> Result<(), String> {
     if path.contains([' ', '-']) || !path.split('.').any(|word| words.is_class(word)) {
         return Ok(());

@@ -16,11 +16,10 @@ use std::cmp::Ordering::{self, Equal, Greater, Less};
 use std::collections::BTreeMap;
 
 use quorate_kernel::{DataType, Node, Term, Value};
-use quorate_trace::text::hint;
 
 use super::dynamic::{self, Match};
 use super::literal::{Literal, Syntax};
-use super::typed::{self, Vocabulary};
+use super::typed::{self, Vocabulary, unknown};
 
 /// Each operator that compares numbers, with the orders for which it is true.
 const COMPARISONS: [(&str, &[Ordering]); 4] =
@@ -237,16 +236,6 @@ impl FieldTest {
             (Test::Has(wanted, _), part) => part.any(&|term| term == wanted).into(),
         }
     }
-}
-
-/// Returns a sentence that refuses `name`, and lists the `known` names with the nearest of them.
-pub(super) fn unknown<'k>(what: &str, name: &str, known: impl Iterator<Item = &'k str>) -> String {
-    let known = Vec::from_iter(known.filter(|name| !name.is_empty()));
-    if known.is_empty() {
-        return format!("{what} {name:?}, nor any other");
-    }
-    let listed = known.join(", ");
-    format!("{what} {name:?}, but only {listed}{}", hint(name, known))
 }
 
 /// Returns the sentence that refuses an operand which may or may not mean an initial content.

@@ -33,8 +33,8 @@ use quorate_trace::text::{hint, split_outside};
 
 use self::dynamic::Match;
 pub(super) use self::field_test::InitialFields;
-use self::field_test::{FieldTest, OPERATORS, unknown};
-use self::typed::Vocabulary;
+use self::field_test::{FieldTest, OPERATORS};
+use self::typed::{Vocabulary, unknown};
 use crate::error::{Error, Result, refuse};
 use crate::script::read_id;
 

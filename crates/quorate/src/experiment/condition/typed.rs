@@ -304,3 +304,13 @@ pub(super) fn can_hold(ty: DataType, wanted: &Term, depth: usize) -> bool {
         }
     }
 }
+
+/// Returns a sentence that refuses `name`, and lists the `known` names with the nearest of them.
+pub(super) fn unknown<'k>(what: &str, name: &str, known: impl Iterator<Item = &'k str>) -> String {
+    let known = Vec::from_iter(known.filter(|name| !name.is_empty()));
+    if known.is_empty() {
+        return format!("{what} {name:?}, nor any other");
+    }
+    let listed = known.join(", ");
+    format!("{what} {name:?}, but only {listed}{}", hint(name, known))
+}

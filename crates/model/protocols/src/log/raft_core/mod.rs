@@ -24,9 +24,8 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Ballot, Bound, Claim, Data, DefaultSearch, Description, Epoch, Faults, Figure, Group, Lemma,
-    Links, Parameter, Process, ProcessSet, ProofBounds, Request, Setup, Snapshot, Timing, Value,
-    mutants, rules,
+    Ballot, Bound, Claim, Data, DefaultSearch, Description, Epoch, Faults, Figure, Group, Links,
+    Parameter, Process, ProcessSet, ProofBounds, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::{LogOutput, LogRequest, Membership, MembershipChange, ReplicatedLog};
 use quorate_threshold::Threshold;
@@ -183,14 +182,14 @@ type Cx<'a> = VotingContext<'a, Node>;
 
 /// Returns true if every member that could win the next election has all entries that some process
 /// knows to be committed. This is leader completeness (5.4.3), stated between two terms.
-fn has_leader_completeness(all: &[Snapshot<MinimalRaft>], members: &ProcessSet) -> bool {
-    let disks = || members.iter().map(|member| &all[member.index()].1);
+fn has_leader_completeness(all: &[(&Node, &Durable)], members: &ProcessSet) -> bool {
+    let disks = || members.iter().map(|member| all[member.index()].1);
     let could_win = |own: &&Durable| {
         2 * disks().filter(|voter| voter.last() <= own.last()).count() > members.len()
     };
     disks().filter(could_win).all(|candidate| {
         all.iter().all(|(state, disk)| {
-            let committed = disk.log.real().get(..*state.handlers().commit.real() as usize);
+            let committed = disk.log.real().get(..*state.commit.real() as usize);
             committed.is_some_and(|entries| candidate.log.real().starts_with(entries))
         })
     })
@@ -430,14 +429,14 @@ impl VotingHandlers for Node {
         (*self.term.real()).into()
     }
 
-    fn lemmas(config: &Config) -> Vec<Lemma<MinimalRaft>> {
+    fn lemma(config: &Config) -> Option<&'static str> {
         let text = "a log that is as up to date as those of a majority has every committed entry";
-        Vec::from_iter(config.changes.is_empty().then(|| {
-            let members = config.members.clone();
-            Lemma::new(text, move |all, group| {
-                has_leader_completeness(all, members.as_ref().unwrap_or(&ProcessSet::all(group)))
-            })
-        }))
+        config.changes.is_empty().then_some(text)
+    }
+
+    fn keeps_lemma(config: &Config, all: &[(&Self, &Durable)]) -> bool {
+        let everybody = || (0..all.len() as u16).map(Process).collect();
+        has_leader_completeness(all, &config.members.clone().unwrap_or_else(everybody))
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {

@@ -1,0 +1,134 @@
+//! The variables of the machine of a protocol in Rust, and how one step writes them.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use quorate_kernel::engine::run_with_opaque_ballots;
+use quorate_kernel::{Domain, Fields, Stable, Style, Term, Value};
+
+use super::dialogue::{self, Running};
+use super::machine::{Answer, Datum, Effects, Event, Pattern, Question, Variable};
+use super::patterns::Patterns;
+use super::symbols::{Parts, SLOTS};
+
+/// The variables of the first role. Those of each further role follow.
+pub(super) const MEMORY: usize = 0;
+pub(super) const DISK: usize = 1;
+
+/// A process with a log has one role. These are the first [slots](SLOTS) of its two variables.
+pub(super) const OF_MEMORY: u8 = 2;
+pub(super) const OF_DISK: u8 = OF_MEMORY + SLOTS;
+
+/// Such a process may get any number of inputs. So this variable is a timer that runs as long as
+/// the process does, and stands for the next input.
+pub(super) const NEXT_INPUT: usize = (OF_DISK + SLOTS) as usize;
+
+const READS_BALLOT: &str =
+    "a handler prints or encodes a ballot, or reads its number; only copy and compare them";
+
+/// What the roles of a machine have in common.
+pub(super) struct Shared {
+    pub(super) patterns: Patterns,
+    pub(super) variables: Vec<Variable>,
+    /// The pattern of the id of each timer, by its variable. That is its content while it runs.
+    pub(super) timers: BTreeMap<usize, Pattern>,
+    /// The content of a memory before the boot, and of a timer that does not run.
+    pub(super) nothing: Pattern,
+    /// The content of a slot that has a handle.
+    pub(super) slot: Pattern,
+    /// For the pattern of each memory and disk, the variable after the last slot that it uses.
+    pub(super) ends_of_slots: BTreeMap<Pattern, u8>,
+    pub(super) domain: Domain,
+    pub(super) has_log: bool,
+    pub(super) has_first_leader: bool,
+}
+
+/// One step of a process.
+pub(super) struct Step<'a> {
+    pub(super) event: &'a Event,
+    pub(super) shared: &'a mut Shared,
+    pub(super) effects: Effects,
+}
+
+impl Step<'_> {
+    pub(super) fn write(&mut self, variable: usize, content: Datum) {
+        self.effects.writes.retain(|(written, _)| *written != variable);
+
+        // With a log the prover's work grows with the writes, and most steps change little.
+        let before = dialogue::known_fact(&Question::Variable(variable));
+        let is_as_before = matches!(before, Some(Answer::Content(before)) if before == content);
+        if !(is_as_before && self.shared.has_log) {
+            self.effects.writes.push((variable, content));
+        }
+    }
+
+    /// Writes a memory or a disk, and those of its slots that have changed.
+    pub(super) fn write_parts(&mut self, variable: usize, parts: Parts) {
+        // A step that has not read the variable writes its first content.
+        let end_before = match dialogue::known_fact(&Question::Variable(variable)) {
+            Some(Answer::Content(before)) => {
+                self.shared.ends_of_slots.get(&before.pattern).copied()
+            }
+            _ => None,
+        };
+        let pattern = parts.datum.pattern;
+        self.write(variable, parts.datum);
+        let Some(end) = parts.end_of_slots else { return };
+        self.shared.ends_of_slots.insert(pattern, end);
+
+        for (slot, handle) in parts.changed_slots {
+            let content =
+                Datum { pattern: self.shared.slot, logs: [handle][..].into(), ..Datum::default() };
+            self.write(slot.into(), content);
+        }
+        for slot in end..end_before.unwrap_or(0) {
+            self.write(slot.into(), Datum { pattern: self.shared.nothing, ..Datum::default() });
+        }
+    }
+
+    pub(super) fn write_disk(&mut self, variable: usize, disk: impl Stable) -> Result<(), String> {
+        let mut parts = self.shared.patterns.with_slots(disk, fields_text, Some(OF_DISK))?;
+        parts.datum = without_voters(parts.datum)?;
+
+        // An earlier record of this step may have changed a slot that this disk has as it was.
+        let slots = usize::from(OF_DISK)..NEXT_INPUT;
+        self.effects.writes.retain(|(written, _)| !self.shared.has_log || !slots.contains(written));
+        self.write_parts(variable, parts);
+        Ok(())
+    }
+
+    pub(super) fn value_index(&self, value: Value) -> Result<u8, String> {
+        let index = u8::try_from(value.0).ok().filter(|_| self.shared.domain.contains(value));
+        index.ok_or_else(|| format!("a handler outputs {value}, which cannot be proposed"))
+    }
+}
+
+/// Runs code of the protocol.
+pub(super) fn run_handler(handler: impl FnOnce()) -> Result<(), String> {
+    if dialogue::run_as(Running::Handler, || run_with_opaque_ballots(handler)) {
+        return Err(READS_BALLOT.into());
+    }
+    Ok(())
+}
+
+pub(super) fn value_name(value: Value) -> String {
+    value.to_string()
+}
+
+pub(super) fn fields_text<T: Fields>(data: &T) -> String {
+    let mut texts = Vec::new();
+    data.fields(&mut |name, field| {
+        texts.push(format!("{name} {}", Term::shown(field).text(Style::Full, &value_name)));
+    });
+    texts.join(", ")
+}
+
+/// Refuses a message or a disk that has a set of votes or a table.
+pub(super) fn without_voters(datum: Datum) -> Result<Datum, String> {
+    if !datum.voters.is_empty() {
+        return Err("votes or a table of indices are stored or sent; keep them in memory".into());
+    }
+    Ok(datum)
+}
