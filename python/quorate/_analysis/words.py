@@ -83,7 +83,7 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
             visible[id(type(member))] = type(member)
 
     first, *others_of_path = word.split(".")
-    things = _things_called(first, members)
+    things = _things_called(first, members, inspection.uses_packages)
     for name in others_of_path:
         things = [own[name] for own in map(_members_of, things) if name in own]
 
@@ -167,12 +167,14 @@ def _are_twins(one: type, other: type) -> bool:
     return are_enums and _members_of(one).keys() == _members_of(other).keys()
 
 
-def _things_called(word: str, members: list[tuple[str, Any]]) -> list[Any]:
+def _things_called(word: str, members: list[tuple[str, Any]], uses_packages: bool) -> list[Any]:
     """Returns the visible `members`, the classes and the user's module of that name."""
     things = [member for name, member in members if name == word]
 
     # Libraries have classes of many names, such as `Task`. The handlers' own is the one meant.
     classes = [cls for cls in _with_subclasses([object]) if _name_of(cls) == word]
+    if not uses_packages:
+        classes = [cls for cls in classes if not _is_of_other_package(cls)]
     visible = {id(member) for _, member in members}
     things += [cls for cls in classes if id(cls) in visible] or classes
 
@@ -180,6 +182,11 @@ def _things_called(word: str, members: list[tuple[str, Any]]) -> list[Any]:
     if isinstance(module, types.ModuleType) and _is_users(module):
         things.append(module)
     return things
+
+
+def _is_of_other_package(cls: type) -> bool:
+    package = str(cls.__module__).partition(".")[0]
+    return package not in (*sys.stdlib_module_names, "quorate") and not _is_users(cls)
 
 
 def _members_of(thing: object) -> dict[str, Any]:
