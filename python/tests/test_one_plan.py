@@ -1041,6 +1041,12 @@ class Node(q.Protocol, n=1, f=0):
         ("Vote.NO", "(Vote.YES, 1)", "x = Vote.YES", "inconclusive"),
         ("()", "'élu' and ('ÉLU', 1)", "x = (élu, 1)", "inconclusive"),
         ("None", "Vote and 'NIL' and None", "x = NIL.YES", "inconclusive"),
+        ("[]", "[(self.me, Slot(3, 1))]", "x = [[p0, Slot]]", "inconclusive"),
+        ("[]", "[(1, dict(y=2, n=0))]", "x = [[1, {y: 2, n: 0}]]", "inconclusive"),
+        ("[]", "[dict(y=2, n=0)]", "x = [[(y, 2), (n, 0)]]", "inconclusive"),
+        ("[]", "[[('y', 2), ('n', 0)]]", "x = [{n: 0, y: 2}]", "inconclusive"),
+        ("-1", "(value, 1)", "x = commit", "inconclusive"),
+        ("-1", "(self.me, 1)", "x = p0", "inconclusive"),
         ("[]", "['COMMIT']", "x has commit", "inconclusive"),
         ("None", "Vote.NO + 1", "x = Yes", "inconclusive"),
         ("[]", "Vote and [Slot(3, 1)]", "x = [Yes(1)]", "inconclusive"),
@@ -1107,6 +1113,12 @@ def test_a_member_or_a_field_of_a_class_must_exist(condition, why, write):
     text = CHANGER.replace("{}", "None", 1).replace("= {}", "= Vote.YES and Votes.Ok()")
     with pytest.raises(q.QuestionError, match=why):
         q.check(load(str(write(text)), None), require=f"never {condition}")
+
+
+def test_a_value_that_is_called_by_a_number_may_be_held_as_its_position(write):
+    text = CHANGER.replace("{}", "None", 1).replace("= {}", "= int(value)")
+    verdict = q.check(load(str(write(text)), None), values=["5", "7"], require="never x = 7")
+    assert verdict.outcome == "inconclusive"
 
 
 def test_a_theorem_of_nothing_is_proved_for_no_size():

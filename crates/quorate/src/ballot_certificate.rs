@@ -86,7 +86,8 @@ impl CertificateFile {
             let Asked { question, all_sizes } =
                 serde_json::from_str(text).map_err(|error| refused(path, error))?;
 
-            // Version 2 differs only in the proof for all sizes, and in one protocol.
+            // Version 2 differs only in the proof for all sizes, and in the messages of raft-core,
+            // which a certificate lists by number.
             let is_of_raft = question.subject.protocol.as_deref() == Some("raft-core");
             if format.version < 2 || all_sizes.is_some() || is_of_raft {
                 return Ok(Saved::Outdated(Box::new(question.bare().method(Method::Check))));

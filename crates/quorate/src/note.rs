@@ -466,6 +466,8 @@ pub enum Note {
         itself is not, because its handlers tell processes apart."
     )]
     OnlyQuorums,
+    #[display("The proof for all n is about fixed members, and runs with writes alone.")]
+    FixedMembers,
     #[display("A separate verifier has checked the {} of this proof.", count(*_0 as u64, "case"))]
     Verified(usize),
     #[display(
@@ -652,6 +654,7 @@ impl Note {
             | Self::FalseLemma(_)
             | Self::OtherSizeMayBreak(..)
             | Self::OnlyQuorums
+            | Self::FixedMembers
             | Self::NoProofOfSizes { .. }
             | Self::SaveFailed(..)
             | Self::NoCertificate(_)

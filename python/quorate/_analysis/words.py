@@ -85,7 +85,7 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
     first, *others_of_path = word.split(".")
     things = _things_called(first, members, inspection.uses_packages)
     for name in others_of_path:
-        things = [own[name] for own in map(_members_of, things) if name in own]
+        things = [inner[name] for inner in map(_members_of, things) if name in inner]
 
     named = list({id(thing): thing for thing in things if issubclass(type(thing), type)}.values())
     derived = _with_subclasses(named)
@@ -159,12 +159,12 @@ def _fields_of(cls: type) -> list[str] | None:
     return names
 
 
-def _are_twins(one: type, other: type) -> bool:
+def _are_twins(first: type, second: type) -> bool:
     """Returns true for two classes of `Enum` whose members look the same in a state."""
-    if one is other or _name_of(one) != _name_of(other):
+    if first is second or _name_of(first) != _name_of(second):
         return False
-    are_enums = all(issubclass(type(cls), enum.EnumMeta) for cls in (one, other))
-    return are_enums and _members_of(one).keys() == _members_of(other).keys()
+    are_enums = all(issubclass(type(cls), enum.EnumMeta) for cls in (first, second))
+    return are_enums and _members_of(first).keys() == _members_of(second).keys()
 
 
 def _things_called(word: str, members: list[tuple[str, Any]], uses_packages: bool) -> list[Any]:

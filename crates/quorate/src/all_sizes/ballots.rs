@@ -321,6 +321,12 @@ impl<'a> Attempt<'a> {
             }
         }
 
+        // A log in Rust may have settings for reads and for changes of the members.
+        let is_of_rust = experiment.code.anonymous.as_ref().is_some_and(|code| code.are_standard);
+        if is_of_rust && has_log(experiment) && proved.iter().any(|name| !is_no_panic(name)) {
+            notes.push(Note::FixedMembers);
+        }
+
         for (name, why) in proof.unproved.iter().filter(|(name, _)| !is_no_panic(name)) {
             match notes.last_mut() {
                 Some(Note::NoProofOfSizes { names, why: same }) if same == why => {

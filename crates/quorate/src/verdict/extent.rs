@@ -135,20 +135,14 @@ impl Display for Bound {
         };
         let bounded = without_panics(&self.requirements);
         let exempt = without_panics(&self.exempt);
-        let listed = |names: &[&str]| match names {
-            [first, others @ ..] if others.len() > 2 => {
-                format!("{first} and {} more", others.len())
-            }
-            _ => names.join(" and "),
-        };
         if exempt.is_empty() {
             Ok(())
         } else if bounded.is_empty() {
             out.write_str(" (for failures of handlers)")
         } else if exempt.len() < bounded.len() {
-            write!(out, " (except for {})", listed(&exempt))
+            write!(out, " (except for {})", exempt.join(" and "))
         } else {
-            write!(out, " (for {})", listed(&bounded))
+            write!(out, " (for {})", bounded.join(" and "))
         }
     }
 }

@@ -314,6 +314,7 @@ fn a_raft_is_proved_for_all_sizes() -> Result<()> {
 
     assert_eq!(verdict.outcome, Outcome::Proved, "{verdict}");
     assert!(verdict.headline().starts_with(" for all n > 2f"), "{verdict}");
+    assert!(verdict.to_string().contains("about fixed members"), "{verdict}");
     Ok(())
 }
 

@@ -290,8 +290,10 @@ impl<'a> Prover<'a> {
         let of_entries = log_safety::prove_unique_entries(&open)?;
 
         let claim_of = |name: &String| {
-            let own = (0..).zip(&self.own_requirements).find(|(_, own)| own.name == *name);
-            own.map(|(index, own)| (index, own.claim))
+            let requirement = (0..)
+                .zip(&self.own_requirements)
+                .find(|(_, requirement)| requirement.name == *name);
+            requirement.map(|(index, requirement)| (index, requirement.claim))
         };
         let is_about_commitment = |name: &String| match claim_of(name) {
             Some((_, claim)) => claim == Claim::CompleteLeaders,

@@ -108,7 +108,8 @@ impl Outbox {
         if dialogue::is_in_proof() {
             return Commands::of(Meaning::Unknown);
         }
-        let is_missing = |own: &Submission| !log.has(own.client, own.number, through.real);
+        let is_missing =
+            |command: &Submission| !log.has(command.client, command.number, through.real);
         Vec::from_iter(self.submissions(me).filter(is_missing)).into()
     }
 

@@ -66,7 +66,8 @@ pub(super) fn write_standing(standing: Standing, step: &mut Step<'_>) -> Result<
 /// Takes a step of the appointment. Returns the event for the handlers, if there is one.
 pub(super) fn intercept<H: VotingHandlers>(step: &mut Step<'_>) -> Result<Option<Event>, String> {
     let nothing = step.shared.nothing;
-    let has_storage = || dialogue::content(STANDING).is_none_or(|it| it.pattern != nothing);
+    let has_storage =
+        || dialogue::content(STANDING).is_none_or(|standing| standing.pattern != nothing);
     let patterns = &step.shared.patterns;
 
     match step.event {

@@ -358,14 +358,16 @@ impl Log {
         // Nothing is known of the entry before the slice. If this log has it, the two chains agree
         // up to it, and from there on they first differ where their terms do.
         if dialogue::is_in_proof() {
-            let (own, other) = (self.handle(), entries.handle());
+            let (stored, received) = (self.handle(), entries.handle());
             if !dialogue::either() {
                 return Fit::Gap;
             }
-            if dialogue::truth(dialogue::fact(Question::Log(LogQuestion::IsPrefix(other, own)))) {
+            if dialogue::truth(dialogue::fact(Question::Log(LogQuestion::IsPrefix(
+                received, stored,
+            )))) {
                 return Fit::Known;
             }
-            return Fit::New(Edit::of(Meaning::Edit(own, other)));
+            return Fit::New(Edit::of(Meaning::Edit(stored, received)));
         }
 
         let Slice { previous_term, previous_index, entries } = &entries.real;
@@ -373,8 +375,9 @@ impl Log {
             return Fit::Gap;
         }
 
-        let own = &self.real[*previous_index as usize..];
-        let same = own.iter().zip(entries).take_while(|(own, new)| own.term == new.term).count();
+        let suffix = &self.real[*previous_index as usize..];
+        let same =
+            suffix.iter().zip(entries).take_while(|(stored, new)| stored.term == new.term).count();
         if same == entries.len() {
             return Fit::Known;
         }

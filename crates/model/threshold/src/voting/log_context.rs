@@ -112,9 +112,9 @@ where
     /// Returns the highest index of this log that so many processes have reached. This process
     /// counts with its whole log, and each other one with its index in the table.
     pub fn reached_by(&self, table: &mut Indices, threshold: &Threshold) -> Index {
-        let own = self.log().last_index();
+        let last_index = self.log().last_index();
         if dialogue::is_in_proof() {
-            table.set(self.me(), own);
+            table.set(self.me(), last_index);
             let index = dialogue::ask(Question::Replicated(table.register(), threshold.clone()));
             return Index::of(Meaning::Counted(dialogue::number(index, 0) as u8));
         }
@@ -124,7 +124,8 @@ where
         let needed = threshold.in_group(self.host.group());
         let is_reached =
             |index: &u64| 1 + others().filter(|(_, at)| *at >= index).count() >= needed;
-        let candidates = others().map(|(_, index)| own.real.min(*index)).chain([own.real]);
+        let candidates =
+            others().map(|(_, index)| last_index.real.min(*index)).chain([last_index.real]);
         candidates.filter(is_reached).max().unwrap_or(0).into()
     }
 

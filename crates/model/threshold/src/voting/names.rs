@@ -28,14 +28,14 @@ impl Content for Process {
         None
     }
 
-    fn are_equal(one: &Name, other: &Name) -> bool {
-        if one.party().is_some() && one.party() == other.party() {
+    fn are_equal(left: &Name, right: &Name) -> bool {
+        if left.party().is_some() && left.party() == right.party() {
             return true;
         }
 
         // There is only one owner.
-        match (one.is_owner(), other.is_owner()) {
-            (Some(one), Some(other)) if one || other => one == other,
+        match (left.is_owner(), right.is_owner()) {
+            (Some(left), Some(right)) if left || right => left == right,
             _ => dialogue::either(),
         }
     }

@@ -36,8 +36,8 @@ pub trait Content: Data + Ord + Default + Bits + Coded + Reflect {
     fn meaning(&self) -> Option<Meaning>;
 
     /// Returns whether two data are equal in a proof.
-    fn are_equal(one: &Opaque<Self>, other: &Opaque<Self>) -> bool {
-        !Self::is_below(one, other) && !Self::is_below(other, one)
+    fn are_equal(left: &Opaque<Self>, right: &Opaque<Self>) -> bool {
+        !Self::is_below(left, right) && !Self::is_below(right, left)
     }
 
     /// Returns whether one datum is below another in a proof.
@@ -105,7 +105,14 @@ impl<T: Content> Opaque<T> {
 
     /// Returns true if a proof knows nothing of the datum, and so nothing of its order.
     fn is_unknown(&self) -> bool {
-        dialogue::is_in_proof() && self.symbol.is_some_and(|it| it.meaning == Meaning::Unknown)
+        dialogue::is_in_proof()
+            && self.symbol.is_some_and(|symbol| symbol.meaning == Meaning::Unknown)
+    }
+
+    /// Returns the result of `min` or `max` if a proof knows nothing of one operand. An unknown
+    /// datum stands for any, and so for the other operand too.
+    fn unknown_result(&self, other: &Self) -> Option<Self> {
+        (self.is_unknown() || other.is_unknown()).then(|| Self::of(Meaning::Unknown))
     }
 
     /// Refuses a use of the real data through a trait, in which the line is not the handler's.
@@ -194,12 +201,18 @@ impl<T: Content> Ord for Opaque<T> {
 
     #[inline]
     fn max(self, other: Self) -> Self {
-        if self.is_unknown() || !other.is_unknown() && other < self { self } else { other }
+        if let Some(unknown) = self.unknown_result(&other) {
+            return unknown;
+        }
+        if other < self { self } else { other }
     }
 
     #[inline]
     fn min(self, other: Self) -> Self {
-        if other.is_unknown() || !self.is_unknown() && other < self { other } else { self }
+        if let Some(unknown) = self.unknown_result(&other) {
+            return unknown;
+        }
+        if other < self { other } else { self }
     }
 }
 

@@ -337,7 +337,18 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
         if H::Problem::NAME != <ReplicatedLog>::NAME {
             return Request::cast(Request::at_start(inputs.iter().copied()));
         }
-        H::requests(setup, &config.of_handlers, inputs)
+
+        // A run would drop such a request, and the check would judge fewer runs than were meant.
+        let requests = H::requests(setup, &config.of_handlers, inputs);
+        let is_covered = |request: &Request<InputOf<H>>| {
+            H::Problem::proposal(request.input.clone())
+                .is_ok_and(|value| config.domain.contains(value))
+        };
+        assert!(
+            !config.is_anonymous || requests.iter().all(is_covered),
+            "a request is no write of a value in the domain, so is_anonymous must return false"
+        );
+        requests
     }
 
     fn initial_storage(config: &Self::Config, first: FirstBallot) -> H::Stable {

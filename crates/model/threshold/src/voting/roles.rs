@@ -32,8 +32,8 @@ use super::problem::VotingProblem;
 use super::protocol::{Voting, VotingConfig};
 use super::recorder::Recorder;
 use super::step::{
-    DISK, MEMORY, NEXT_INPUT, OF_MEMORY, Shared, Step, fields_text, run_handler, value_name,
-    without_voters,
+    DISK, FIRST_MEMORY_SLOT, MEMORY, NEXT_INPUT, Shared, Step, fields_text, run_handler,
+    value_name, without_voters,
 };
 use super::symbols::{Meaning, Parts, SLOTS};
 
@@ -83,7 +83,8 @@ impl AnonymousCode {
             let roles = P::roles(&config, mutation);
             Ok(Box::new(RustMachine::new(roles, P::domain(&config), has_log::<P>(), catch)?))
         };
-        let own_requirements = reported(has_log::<P>()).map(|own| own.name).collect();
+        let own_requirements =
+            reported(has_log::<P>()).map(|requirement| requirement.name).collect();
         Self { machine: Arc::new(machine), own_requirements, are_standard: true }
     }
 }
@@ -380,7 +381,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
         let names = registers.keys().cloned().collect();
         let new_memory: Memory<H> = (after.expect("the handler has returned"), names);
         let mut parts =
-            step.shared.patterns.with_slots(new_memory, memory_text, Some(OF_MEMORY))?;
+            step.shared.patterns.with_slots(new_memory, memory_text, Some(FIRST_MEMORY_SLOT))?;
         parts.datum.voters.extend(registers.values().copied());
         step.write_parts(memory_variable, parts);
         write_disks::<H>(disk_variable, disks, step)?;

@@ -18,12 +18,12 @@ pub(super) const MEMORY: usize = 0;
 pub(super) const DISK: usize = 1;
 
 /// A process with a log has one role. These are the first [slots](SLOTS) of its two variables.
-pub(super) const OF_MEMORY: u8 = 2;
-pub(super) const OF_DISK: u8 = OF_MEMORY + SLOTS;
+pub(super) const FIRST_MEMORY_SLOT: u8 = 2;
+pub(super) const FIRST_DISK_SLOT: u8 = FIRST_MEMORY_SLOT + SLOTS;
 
 /// Such a process may get any number of inputs. So this variable is a timer that runs as long as
 /// the process does, and stands for the next input.
-pub(super) const NEXT_INPUT: usize = (OF_DISK + SLOTS) as usize;
+pub(super) const NEXT_INPUT: usize = (FIRST_DISK_SLOT + SLOTS) as usize;
 
 const READS_BALLOT: &str =
     "a handler prints or encodes a ballot, or reads its number; only copy and compare them";
@@ -57,6 +57,8 @@ impl Step<'_> {
         self.effects.writes.retain(|(written, _)| *written != variable);
 
         // With a log the prover's work grows with the writes, and most steps change little.
+        // No state is lost, since a variable without a write keeps its content. A crash after such
+        // a record is one before the step, whose outputs wait for all of its records.
         let before = dialogue::known_fact(&Question::Variable(variable));
         let is_as_before = matches!(before, Some(Answer::Content(before)) if before == content);
         if !(is_as_before && self.shared.has_log) {
@@ -89,11 +91,12 @@ impl Step<'_> {
     }
 
     pub(super) fn write_disk(&mut self, variable: usize, disk: impl Stable) -> Result<(), String> {
-        let mut parts = self.shared.patterns.with_slots(disk, fields_text, Some(OF_DISK))?;
+        let mut parts =
+            self.shared.patterns.with_slots(disk, fields_text, Some(FIRST_DISK_SLOT))?;
         parts.datum = without_voters(parts.datum)?;
 
         // An earlier record of this step may have changed a slot that this disk has as it was.
-        let slots = usize::from(OF_DISK)..NEXT_INPUT;
+        let slots = usize::from(FIRST_DISK_SLOT)..NEXT_INPUT;
         self.effects.writes.retain(|(written, _)| !self.shared.has_log || !slots.contains(written));
         self.write_parts(variable, parts);
         Ok(())

@@ -79,6 +79,7 @@ pub(super) struct Parts {
     pub(super) changed_slots: Vec<(u8, Handle)>,
     /// The variable after its last slot.
     pub(super) end_of_slots: Option<u8>,
+    /// The number of its opaque parts.
     pub(super) count: u16,
 }
 
@@ -104,7 +105,7 @@ pub(super) fn extract(
         return Err(format!("a state or a disk has over {SLOTS} logs and indices"));
     }
 
-    // A hash visits every field.
+    // This call is made for its hash, which visits every field and so counts every symbol.
     has_other_ballots(data, &[]);
     if dialogue::with(|dialogue| core::mem::take(&mut dialogue.visit.count)) != visit.count {
         return Err("a `Renamed` leaves out a log, an index or a name; derive it with \

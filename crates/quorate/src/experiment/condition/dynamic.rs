@@ -236,7 +236,7 @@ fn resembles(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
     };
     let like = |literal: &Literal, term: &Term| Match::from(resembles(literal, term, words));
     let are_parts_alike = match (&literal.syntax, content) {
-        (Syntax::Tuple(items), Term::Tuple(terms)) | (Syntax::List(items), Term::List(terms)) => {
+        (Syntax::Tuple(items) | Syntax::List(items), Term::Tuple(terms) | Term::List(terms)) => {
             let pairs = items.iter().zip(terms).map(|(item, term)| like(item, term));
             all(pairs).min((items.len() == terms.len()).into())
         }
@@ -247,12 +247,25 @@ fn resembles(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
         (Syntax::Map(items), Term::Map(entries)) => same_members(items, entries, |item, entry| {
             like(&item.0, &entry.0).min(like(&item.1, &entry.1))
         }),
+        (Syntax::Tuple(items) | Syntax::List(items) | Syntax::Set(items), Term::Map(entries)) => {
+            same_members(items, entries, |item, (key, value)| {
+                like(item, &Term::Tuple(vec![key.clone(), value.clone()]))
+            })
+        }
+        (Syntax::Map(items), Term::Tuple(terms) | Term::List(terms) | Term::Set(terms)) => {
+            same_members(items, terms, |item, term| match term {
+                Term::Tuple(pair) | Term::List(pair) if pair.len() == 2 => {
+                    like(&item.0, &pair[0]).min(like(&item.1, &pair[1]))
+                }
+                _ => Match::No,
+            })
+        }
         (Syntax::Call(name, given), Term::Node(object))
             if name.eq_ignore_ascii_case(object.name) || words.is_subclass(object.name, name) =>
         {
             (fields_equal((name, given), object, words, like) != Match::No).into()
         }
-        _ => (is_equal(literal, content) || leaves::begins_with(content, literal)).into(),
+        _ => (is_equal(literal, content) || leaves::begins_with(content, literal, is_equal)).into(),
     };
     are_parts_alike == Match::Yes || leaves::are_alike(literal, content, is_equal)
 }
@@ -439,6 +452,15 @@ fn word_equals(word: &str, content: &Term, words: &Vocabulary) -> Match {
         Term::Value(content) if words.has_misleading_numbers() => {
             let is_float = matches!(number(word), Some(Term::Float(_)));
             Match::from(is_float || word == content.to_string()).min(Match::Unclear)
+        }
+        // Python loses the type of a value in arithmetic, and keeps its position.
+        Term::Int(held)
+            if words.has_misleading_numbers()
+                && value.is_some_and(|value| {
+                    i128::from(value.0) == *held && value.to_string() != word
+                }) =>
+        {
+            Match::Unclear
         }
         // `Role.LEADER` may be a member of an `IntEnum`, or a constant that stands for anything.
         Term::Int(_) | Term::Float(_) | Term::Bool(_) | Term::Value(_) | Term::Process(_)

@@ -83,7 +83,11 @@ pub(super) fn unquoted(literal: &Literal) -> impl Iterator<Item = &str> {
 }
 
 /// Returns true if a literal is a single word, with which the leaves of `content` begin.
-pub(super) fn begins_with(content: &Term, literal: &Literal) -> bool {
+pub(super) fn begins_with(
+    content: &Term,
+    literal: &Literal,
+    is_equal: impl Fn(&Literal, &Term) -> bool,
+) -> bool {
     let word = match &literal.syntax {
         Syntax::Bare => literal.source.rsplit('.').next().unwrap_or(literal.source),
         Syntax::Quoted(text) => text,
@@ -92,7 +96,14 @@ pub(super) fn begins_with(content: &Term, literal: &Literal) -> bool {
 
     let mut leaves = Vec::new();
     of_content(content, &mut leaves);
-    let is_called = |leaf: &Leaf<'_>| leaf.is_called(word) || leaf.is_called(literal.source);
+    // A value and a process are words too, and a number is none.
+    let is_word = literal.source.starts_with(char::is_alphabetic);
+    let is_called = |leaf: &Leaf<'_>| match leaf {
+        Leaf::Data(term @ (Term::Value(_) | Term::Process(_))) => {
+            is_word && is_equal(literal, term)
+        }
+        _ => leaf.is_called(word) || leaf.is_called(literal.source),
+    };
     word != "None" && leaves.first().is_some_and(is_called)
 }
 

@@ -117,8 +117,9 @@ impl Smallest {
 
         // That no handler fails is no theorem by itself, at any size.
         let mut names = theorem.findings.iter().map(|(required, _)| required.name);
-        let is_empty = names.all(|name| is_no_panic(name) || summary.uncovered.contains(&name));
-        let proved = proved.filter(|_| !is_empty || summary.uncovered.is_empty());
+        let covers_nothing = !summary.uncovered.is_empty()
+            && names.all(|name| is_no_panic(name) || summary.uncovered.contains(&name));
+        let proved = if covers_nothing { None } else { proved };
         summary.proved = proved;
 
         // A violation is known to be the smallest only if no size before it is open.

@@ -57,12 +57,12 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     for name in &theorem.requirements {
         match (0..).zip(&own).find(|(_, own)| own.name == *name) {
             Some((index, own)) if own.claim == Claim::OneLeader => leaderships.push(index),
-            Some((_, own)) if has_log && own.claim == Claim::UniqueEntries => {}
-            Some((_, own)) if has_log && own.claim == Claim::CompleteLeaders => {
+            Some((_, requirement)) if has_log && requirement.claim == Claim::UniqueEntries => {}
+            Some((_, requirement)) if has_log && requirement.claim == Claim::CompleteLeaders => {
                 standard.push(LOG_AGREEMENT);
                 has_complete_leaders = true;
             }
-            Some((_, own)) if !has_log && own.claim != Claim::Agreement => {
+            Some((_, requirement)) if !has_log && requirement.claim != Claim::Agreement => {
                 return Err(format!("{name} is about a log, and not values"));
             }
             Some(_) if has_log => return Err(format!("{name} is about values, and not a log")),

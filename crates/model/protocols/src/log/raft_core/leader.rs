@@ -52,7 +52,8 @@ impl Node {
         cx.cite(APPEND);
         if cx.has_mutation(OVERWRITES) {
             let submitted = command.map(|command| *command.real());
-            let item = submitted.map(|it| Payload::Command(it.client, it.number, it.value));
+            let item =
+                submitted.map(|write| Payload::Command(write.client, write.number, write.value));
             return self.append_real(item.unwrap_or(Payload::Noop), cx);
         }
 

@@ -175,9 +175,11 @@ impl Node {
         let Role::Leader(lead) = &mut self.role else { return };
         let Some(change) = &lead.pending_change else { return };
         let Some((at, latest)) = latest(u64::MAX.into(), cx) else { return };
-        let own = cx.log().term_at(self.commit) == Some(cx.stable().term);
-        let own = own || cx.has_mutation(CHANGE_BEFORE_TERM) || cx.has_mutation(WHEN_APPLIED);
-        if !cx.config.majority_of_each && (at > *self.commit.real() || !own) {
+        // A change must wait until an entry of this term is committed.
+        let has_committed = cx.log().term_at(self.commit) == Some(cx.stable().term);
+        let has_committed =
+            has_committed || cx.has_mutation(CHANGE_BEFORE_TERM) || cx.has_mutation(WHEN_APPLIED);
+        if !cx.config.majority_of_each && (at > *self.commit.real() || !has_committed) {
             return;
         }
 

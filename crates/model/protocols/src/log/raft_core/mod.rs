@@ -203,7 +203,7 @@ impl Node {
             Role::Candidate(_) => Figure::Role("candidate"),
             Role::Leader(_) => Figure::Leader("leader"),
         });
-        let entry = |it: &Entry| format!("term {}: {}", it.term, it.show(&Value::marked));
+        let entry = |entry: &Entry| format!("term {}: {}", entry.term, entry.show(&Value::marked));
         cx.draw("log", || Figure::Log {
             entries: cx.log().real().iter().map(entry).collect(),
             committed: *self.commit.real() as usize,
