@@ -126,6 +126,11 @@ def test_equality_in_a_condition_is_that_of_python(half):
         (lambda: {q.Process(1)}, "x has p1", "violated"),
         (lambda: {q.Process(1)}, "x has p0", "proved"),
         (lambda: {q.Process(1)}, "x has 1", "inconclusive"),
+        (lambda: {q.Process(1)}, "x = {0}", "proved"),
+        (lambda: {q.Process(1)}, "x = {p1, 7}", "inconclusive"),
+        (lambda: [q.Value(1)], "x = [0]", "proved"),
+        (lambda: [q.Value(1)], "x = [2]", "inconclusive"),
+        (lambda: ("vote", q.Value(1)), 'x = ("vote", 2)', "inconclusive"),
     ],
 )
 def test_an_object_is_tested_by_its_class_and_its_fields(content, condition, outcome):
@@ -151,9 +156,55 @@ def test_an_object_is_tested_by_its_class_and_its_fields(content, condition, out
         (lambda: (1, 0), "x = Ballot(1, 0)", "may or may not mean"),
         (lambda: collections.deque([7]), "x.0 = 7", "it has no part"),
         (lambda: 1, "x > many", "many is no number"),
+        (lambda: q.Process(1), "x >= p7", "there is no process p7"),
     ],
 )
 def test_an_operand_that_does_not_fit_is_refused(content, condition, reason):
     with pytest.raises(q.QuestionError) as refusal:
         ask(content, condition)
     assert reason in str(refusal.value)
+
+
+class Ledger:
+    def __init__(self):
+        self.balance = 10
+
+    def withdraw(self, amount):
+        self.balance -= amount
+        self.last = -amount
+        return 0
+
+
+@pytest.mark.parametrize("factory", [Ledger, lambda: Ledger()])
+def test_an_attribute_of_a_served_object_does_not_pass_for_that_of_a_client(factory):
+    class Client(q.Protocol, n=2, f=0):
+        assumes = ("no-duplicates",)
+        ledger = q.role(factory)
+
+        def start(self):
+            self.balance = self.last = 0
+
+        async def on_input(self):
+            self.balance = self.last = await self.ledger.withdraw(10)
+
+    for name in ["balance", "last"]:
+        with pytest.raises(q.QuestionError, match=f"Write state.{name} "):
+            q.check(Client, require=f"never {name} < 0")
+    assert q.check(Client, require="never state.balance < 0").outcome == "violated"
+    assert q.check(Client, require="never p0: balance < 0").outcome == "proved"
+
+
+class Versions(q.Protocol, n=1, f=0):
+    def start(self):
+        self.value = "v0"
+        self.expected = "v1"
+
+    def on_input(self):
+        self.value = f"v{len(self.value) - 1}"
+        assert self.value, "value is not as expected"
+
+
+@pytest.mark.parametrize("operand", ["expected", "not v0"])
+def test_an_expression_does_not_pass_for_a_text(operand):
+    with pytest.raises(q.QuestionError, match=f"cannot compute `{operand}`"):
+        q.check(Versions, require=f"never value = {operand}")

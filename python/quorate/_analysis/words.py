@@ -23,6 +23,12 @@ from quorate._source.places import is_library
 
 def words_of(inspection: Inspection, with_members: bool = True) -> list[str]:
     """Returns the words in the texts, the classes and the `Enum` members that handlers reach."""
+    texts = texts_of(inspection, with_members)
+    return sorted({word for text in texts for word in re.findall(r"\w+", text)})
+
+
+def texts_of(inspection: Inspection, with_members: bool = True) -> set[str]:
+    """Returns those texts and names whole."""
     pending: list[Any] = [function.__code__ for function in inspection.functions]
     pending += [function.__defaults__ for function in inspection.functions]
     pending += inspection.classes
@@ -58,8 +64,7 @@ def words_of(inspection: Inspection, with_members: bool = True) -> list[str]:
             pending.append(kind)
 
     # No attribute ever holds a docstring, whose prose may have just the word that was meant.
-    texts -= {function.__doc__ for function in inspection.functions}
-    return sorted({word for text in texts for word in re.findall(r"\w+", text)})
+    return texts - {function.__doc__ for function in inspection.functions}
 
 
 class Meaning(NamedTuple):

@@ -1,7 +1,8 @@
 """Keeps a condition such as `never x = 2` from being proved for values that it cannot see.
 
 A condition is tested on the attributes of a process between two steps. So it misses a value that
-stays in the class, and one that replayed code holds only between two turns of its event loop.
+stays in the class, one within a served object, and one that replayed code holds only between two
+turns of its event loop. It also takes a word for a text, where its author may mean an expression.
 """
 
 from __future__ import annotations
@@ -12,7 +13,8 @@ import re
 from collections.abc import Iterable
 
 from quorate._analysis.inspection import Inspection
-from quorate._api.roles import written
+from quorate._analysis.words import texts_of
+from quorate._api.roles import SERVED, written
 from quorate._design.design import Design
 from quorate._design.role_classes import RoleClass
 from quorate._errors import QuestionError
@@ -26,18 +28,64 @@ class TestedFields:
         conditions = " ".join(texts)
         subjects = re.findall(r"(?:\bnever|\band|\bthen|:)(?=\s*(\w+)[. ])", conditions)
         self.names = set(subjects) - {"never", "and", "then"}
+        #: Those of them that are tested at any process, and not only at one that is named.
+        self._of_anybody = {
+            name
+            for clause in re.split(r"\b(?:never|and)\s+", conditions)
+            if not re.match(r"p\d+\s*:", clause)
+            for name in re.findall(r"(?:^|\bthen|:)\s*(\w+)[. ]", clause)
+        }
+        self._served_classes: set[type] = set()
         #: Says which value a condition has not seen, and what to do.
         self._unseen: str | None = None
         self._note_properties(design.all_roles)
         self._note_deletions(design.all_roles, design.inspection)
+        self._note_expressions(conditions, design.inspection)
 
     def note_boot(self, role: RoleClass, process: object) -> None:
         """Looks for an attribute that a process has only from its class after `start`."""
+        if role.factory is not None:
+            self._note_served(role, object.__getattribute__(process, "__dict__").get(SERVED))
+
         for name in self.names:
             is_own = name in object.__getattribute__(process, "__dict__")
             if _is_class_data(role, name) and not is_own:
                 problem = f"A condition cannot see the first value of {role.cls.__name__}.{name}."
                 self._unseen = f"{problem} Assign it to self.{name} in start."
+
+    def _note_served(self, role: RoleClass, served: object) -> None:
+        """Looks for an attribute of a served object, whose name may pass for one of a process."""
+        if not self._of_anybody or type(served) in self._served_classes:
+            return
+        self._served_classes.add(type(served))
+
+        # A later call may give the object more attributes.
+        members = [member for base in type(served).__mro__ for member in vars(base).values()]
+        assigned = {
+            instruction.argval
+            for method in filter(inspect.isfunction, members)
+            for instruction, _ in instructions(method.__code__)
+            if instruction.opname == "STORE_ATTR"
+        }
+
+        for name in sorted(self._of_anybody - {SERVED}):
+            is_data = not callable(inspect.getattr_static(served, name, callable))
+            if is_data or name in assigned:
+                self._unseen = (
+                    f"The condition does not see {role.cls.__name__}.{name}. Write {SERVED}.{name} "
+                    f"for that, or name the process that you mean, as in `p0: {name} ...`."
+                )
+
+    def _note_expressions(self, conditions: str, inspection: Inspection) -> None:
+        """Looks for an operand that reads like an attribute or a negation, and is no text."""
+        operands = re.findall(r" = ((?:not )?\w+)(?= and | then | never |$)", conditions)
+        for operand in operands:
+            is_expression = operand in inspection.assigned or operand.startswith("not ")
+            if is_expression and operand not in texts_of(inspection):
+                self._unseen = (
+                    f"A condition compares with data, and cannot compute `{operand}`. Write it as "
+                    "an invariant, or put a text or the name of a value in quotes."
+                )
 
     def _note_properties(self, roles: Iterable[RoleClass]) -> None:
         """Looks for a property, whose name may pass for the attribute of another role."""

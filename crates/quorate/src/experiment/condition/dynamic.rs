@@ -647,10 +647,33 @@ pub(super) fn has_form_of(literal: &Literal, content: &Term, words: &Vocabulary)
             let source = literal.source;
             number(source).is_some() || words.named_value(source).is_some() || source.contains('.')
         }
-        (Syntax::Tuple(_), _) => matches!(content, Term::Tuple(_)),
+        (Syntax::Set(items), Term::Set(members)) | (Syntax::List(items), Term::List(members))
+            if !items.is_empty() =>
+        {
+            members.first()?;
+            let is_foreign = |item| members.iter().all(|member| is_no_such(item, member, words));
+            !items.iter().any(is_foreign)
+        }
+        (Syntax::Tuple(items), Term::Tuple(parts)) => {
+            !items.iter().zip(parts).any(|(item, part)| is_no_such(item, part, words))
+        }
+        (Syntax::Tuple(_), _) => false,
         (Syntax::List(_), _) => matches!(content, Term::List(_)),
         (Syntax::Set(_) | Syntax::Map(_), _) => matches!(content, Term::Set(_) | Term::Map(_)),
     })
+}
+
+/// Returns true if `content` is a value or a process, and `literal` is a word or a number that no
+/// value or process has.
+fn is_no_such(literal: &Literal, content: &Term, words: &Vocabulary) -> bool {
+    let is_beyond = literal.source.parse().is_ok_and(|id: u64| id >= words.n.into());
+    match (&literal.syntax, content) {
+        (Syntax::Bare, Term::Process(_)) if is_beyond => true,
+        (Syntax::Bare, Term::Value(_) | Term::Process(_)) => {
+            has_form_of(literal, content, words) == Some(false)
+        }
+        _ => false,
+    }
 }
 
 /// Returns whether an object of some class could equal a literal that is no number.

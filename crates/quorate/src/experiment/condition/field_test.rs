@@ -316,8 +316,11 @@ fn bound(
     let parts = typed::parts(ty);
     let ty = typed::without_option(ty);
     match (ty, &parts[..]) {
-        (DataType::Dynamic, _) => dynamic::number(literal.source)
-            .ok_or_else(|| format!("{} is no number", literal.source)),
+        (DataType::Dynamic, _) => {
+            let number = dynamic::number(literal.source);
+            let number = number.ok_or_else(|| format!("{} is no number", literal.source))?;
+            dynamic::check(literal, words).map(|()| number)
+        }
         (DataType::Int | DataType::Process, _) => words.term(literal, ty),
         (DataType::Value, _) if words.are_values_numbers() => words.term(literal, ty),
         // The limit ends the descent into a type that contains itself.
