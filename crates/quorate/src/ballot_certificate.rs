@@ -86,10 +86,11 @@ impl CertificateFile {
             let Asked { question, all_sizes } =
                 serde_json::from_str(text).map_err(|error| refused(path, error))?;
 
-            // Version 2 differs only in the proof for all sizes, and in the messages of raft-core,
-            // which a certificate lists by number.
-            let is_of_raft = question.subject.protocol.as_deref() == Some("raft-core");
-            if format.version < 2 || all_sizes.is_some() || is_of_raft {
+            // Version 2 differs only in the proof for all sizes, and in the states and messages of
+            // these protocols, which a certificate lists.
+            let changed = ["chandra-toueg", "multi-paxos", "raft-core", "zab"];
+            let has_changed = changed.contains(&question.subject.protocol.as_deref().unwrap_or(""));
+            if format.version < 2 || all_sizes.is_some() || has_changed {
                 return Ok(Saved::Outdated(Box::new(question.bare().method(Method::Check))));
             }
         }

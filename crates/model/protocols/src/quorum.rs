@@ -11,3 +11,8 @@ pub(crate) const MAJORITY: QuorumSize = |n, _| n / 2 + 1;
 pub(crate) fn majority(group: Group) -> usize {
     quorum_size(MAJORITY, group)
 }
+
+/// Returns the threshold of the mutants that are content with one process fewer than a majority.
+pub(crate) fn half() -> quorate_threshold::Threshold {
+    "n/2".parse().expect("it is a formula")
+}

@@ -11,6 +11,7 @@ use quorate_threshold::{Extraction, QuorumSize, SymbolicCode, quorum_automaton};
 use crate::commitment::two_phase::TwoPhaseCommit;
 use crate::consensus::ben_or::BenOr;
 use crate::consensus::ben_or_byzantine::BenOrByzantine;
+use crate::consensus::chandra_toueg::ChandraToueg;
 use crate::consensus::flood_set::FloodSet;
 use crate::consensus::min_flood::MinFlood;
 use crate::consensus::paxos::Paxos;
@@ -18,8 +19,10 @@ use crate::consensus::phase_king::PhaseKing;
 use crate::consensus::phase_king_3f::PhaseKing3f;
 use crate::consensus::turpin_coan::TurpinCoan;
 use crate::consensus::wait_for_all::WaitForAll;
+use crate::log::multi_paxos::MultiPaxos;
 use crate::log::raft_core::MinimalRaft;
 use crate::log::simplex;
+use crate::log::zab::Zab;
 use crate::multicast::bracha::BrachaBroadcast;
 use crate::multicast::reliable::ReliableMulticast;
 use crate::multicast::uniform::UniformReliableMulticast;
@@ -54,6 +57,7 @@ pub fn symbolic_code(name: &str) -> Option<SymbolicCode> {
         | "viewstamped-replication"
         | "zab"
         | "raft"
+        | "raft-core"
         | "raft-plain"
         | "raft-no-prevote"
         | "raft-single-server" => of_quorums(MAJORITY, None),
@@ -65,6 +69,9 @@ pub fn symbolic_code(name: &str) -> Option<SymbolicCode> {
 pub fn anonymous_code(name: &str) -> Option<AnonymousCode> {
     match name {
         "paxos" => Some(AnonymousCode::of::<Paxos>()),
+        "chandra-toueg" => Some(AnonymousCode::of::<ChandraToueg>()),
+        "multi-paxos" => Some(AnonymousCode::of::<MultiPaxos>()),
+        "zab" => Some(AnonymousCode::of::<Zab>()),
         "raft-core" => Some(AnonymousCode::of::<MinimalRaft>()),
         _ => None,
     }

@@ -321,9 +321,10 @@ impl<'a> Attempt<'a> {
             }
         }
 
-        // A log in Rust may have settings for reads and for changes of the members.
+        // A Raft in Rust may have settings for reads and for changes of the members.
         let is_of_rust = experiment.code.anonymous.as_ref().is_some_and(|code| code.are_standard);
-        if is_of_rust && has_log(experiment) && proved.iter().any(|name| !is_no_panic(name)) {
+        let is_of_raft = own_requirements(experiment).iter().any(|name| name == "log-matching");
+        if is_of_rust && is_of_raft && proved.iter().any(|name| !is_no_panic(name)) {
             notes.push(Note::FixedMembers);
         }
 

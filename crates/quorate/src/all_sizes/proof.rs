@@ -43,7 +43,12 @@ pub(crate) fn prove(experiment: &Experiment, work: Option<Work>) -> Result<Evide
     let sizes = experiment.sizes.or_else(claimed).unwrap_or(group);
     let fallback = (experiment.sizes.is_none() && sizes != group).then_some(group);
 
-    if experiment.code.anonymous.is_some() {
+    // A protocol with ballots may have an automaton too, which knows only its quorums.
+    let named = &experiment.question.subject.require;
+    let is_on_quorums = experiment.code.symbolic.is_some()
+        && !named.is_empty()
+        && named.iter().all(|name| Required::is_on_quorums(name));
+    if experiment.code.anonymous.is_some() && !is_on_quorums {
         return ballots::prove(experiment, sizes, fallback, work);
     }
 

@@ -237,7 +237,7 @@ fn attempt_termination(scheduler: &mut Scheduler, asked: &Experiment) -> Result<
 }
 
 /// Adds the settings that the protocol declares for a proof, unless the question has its own.
-fn set_for_ballots(asked: &Experiment, question: &mut Question) {
+pub(super) fn set_for_ballots(asked: &Experiment, question: &mut Question) {
     for (key, value) in asked.descriptor.ballot_settings {
         question.subject.set.entry((*key).into()).or_insert((*value).into());
     }

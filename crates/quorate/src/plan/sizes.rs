@@ -47,6 +47,7 @@ pub(super) fn check(
     check_group: Stages,
 ) -> Result<()> {
     refuse_other_keys(asked)?;
+    let asked = &theorem::with_settings_of_proof(asked)?;
     let mut theorem =
         scheduler.attempt("theorem", asked, Engine::Theorem, work_of_prover(asked))?;
     let Some(summary) = theorem.theorem().cloned() else { return Ok(()) };

@@ -12,6 +12,7 @@ use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Group, Inputs, Problem as _, Timing};
 use quorate_problems::ReplicatedLog;
 
+use super::ballots::set_for_ballots;
 use super::bounds::{EACH, for_random_runs, narrowed};
 use super::breadth_first::briefly;
 use super::guided::PROBE;
@@ -59,6 +60,8 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     if !may_have_theorem(asked)? {
         return Ok(());
     }
+
+    let asked = &with_settings_of_proof(asked)?;
 
     // What a search would refuse is refused here too, so that the engine does not decide that.
     if asked.network.is_some() {
@@ -120,6 +123,25 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     let Evidence { notes, stopped, .. } = theorem;
     scheduler.accept(Evidence { notes, stopped, ..Evidence::new(asked) });
     Ok(())
+}
+
+/// Returns the question with the settings that the protocol declares for a proof of its safety. The
+/// verdict names those, as it does all that a proof leaves out.
+pub(super) fn with_settings_of_proof(asked: &Experiment) -> Result<Experiment> {
+    let mut question = asked.question.clone();
+    set_for_ballots(asked, &mut question);
+    if asked.code.anonymous.is_none() || question == asked.question {
+        return Ok(asked.clone());
+    }
+
+    let named = &mut question.subject.require;
+    if !named.is_empty() {
+        named.retain(|name| name != TERMINATION && !Required::is_on_quorums(name));
+        if named.is_empty() {
+            return Ok(asked.clone());
+        }
+    }
+    asked.with(question)
 }
 
 /// Returns true if the searches are cheaper than the theorem. One about logs takes seconds, in

@@ -9,7 +9,7 @@ use quorate::prelude::*;
 use quorate::problems::{LogOutput, LogPosition, LogRequest};
 use quorate::threshold::theorem::{FaultKind, Resilience, Sizes, Theorem};
 use quorate::threshold::voting::{
-    AnonymousCode, Edit, Entries, Index, Indices, Log, Name, Votes, WithLog,
+    AnonymousCode, Edit, Entries, First, Index, Indices, Log, Name, Votes, WithLog,
 };
 use quorate_all_sizes::marked::{self, Obstacle, Prover};
 use quorate_built_in::catalogue;
@@ -62,12 +62,16 @@ impl Stable for Disk {
 }
 
 impl WithLog for Disk {
+    type Log = Log;
+
     fn log(&self) -> &Log {
         &self.log
     }
+}
 
-    fn record_of(edit: Edit) -> Record {
-        Record::Log(edit)
+impl From<Edit> for Record {
+    fn from(edit: Edit) -> Self {
+        Self::Log(edit)
     }
 }
 
@@ -184,8 +188,8 @@ impl VotingHandlers for Server {
         Ok(Bug(setup.text("bug").unwrap_or_default().into()))
     }
 
-    fn first_storage(_: Name, term: Epoch) -> Option<Disk> {
-        Some(Disk { term, has_voted: true, is_new: true, ..Disk::default() })
+    fn first_storage(_: Name, first: First) -> Option<Disk> {
+        Some(Disk { term: first.epoch(), has_voted: true, is_new: true, ..Disk::default() })
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {

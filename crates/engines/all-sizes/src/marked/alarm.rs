@@ -21,6 +21,11 @@ pub(super) enum Alarm {
     /// Two processes may lead in one term, although one has found a quorum of this threshold.
     TwoLeaders(Option<ThresholdId>),
 
+    /// The leaders of the epochs have a fixed order, with which only decisions are proved.
+    HasLeaders,
+
+    /// After a quorum of this threshold, two entries may be applied in the marked slot.
+    TwoEntries(ThresholdId),
     /// Two processes may append in one term, although one has found a quorum of this threshold.
     TwoAppenders(Option<ThresholdId>),
     /// One process may append twice at the same index in one term.

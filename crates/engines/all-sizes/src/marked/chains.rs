@@ -64,6 +64,12 @@ pub(super) fn extensions(before: Chain, term: Ordering) -> impl Iterator<Item = 
     })
 }
 
+/// Returns the chain that stands for the entry in a marked slot. L is then the marked entry alone,
+/// and the term of an entry is the ballot in which its copies are counted.
+pub(super) fn of_entry(is_marked: bool, counted_in: Option<Ordering>) -> Chain {
+    Chain { length: Length::Full, fork: (!is_marked).then_some(Length::Short), term: counted_in }
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;

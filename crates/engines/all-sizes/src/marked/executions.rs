@@ -312,6 +312,8 @@ impl Runner<'_, '_> {
                 | Question::Choice(_)
                 | Question::IsOwner(_)
                 | Question::IsMarked(_)
+                | Question::Place(_)
+                | Question::IsLedByOwner(_)
         );
         if !is_free && execution.call.event != Event::Boot {
             self.require_home(&execution, MAIN)?;
@@ -325,6 +327,14 @@ impl Runner<'_, '_> {
                 Self::draws(&execution, above)?
             }
             Question::IsMarked(ballot) => vec![execution.answered(Answer::Truth(ballot == C))],
+            Question::IsLedByOwner(epoch) => {
+                (self.handlers.has_leaders, self.handlers.has_epochs) = (true, true);
+                vec![execution.answered(Answer::Truth(epoch == C))]
+            }
+            Question::Place(ballot) => {
+                let place = u64::from(ballot >= C) + u64::from(ballot > C);
+                vec![execution.answered(Answer::Number(place))]
+            }
             Question::IsOwner(party) => Self::ownerships(&execution, party),
             Question::Choice(options) => {
                 self.effort.spend(options.into())?;
@@ -362,6 +372,9 @@ impl Runner<'_, '_> {
             Question::Log(question) => execution.answers_about_logs(question),
             Question::Replicated(register, threshold) => {
                 execution.replicated(register, self.handlers.threshold(threshold)?)
+            }
+            Question::HasCopies(register, threshold) => {
+                execution.copies(register, self.handlers.threshold(threshold)?)
             }
         })
     }

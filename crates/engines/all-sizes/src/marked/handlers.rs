@@ -106,6 +106,8 @@ pub(super) struct Handlers<'a> {
     comparisons: FxHashMap<(u32, [Datum; 2]), bool>,
     /// Whether some step has drawn a ballot that other processes can get too.
     pub(super) has_epochs: bool,
+    /// Whether some step has asked who leads an epoch.
+    pub(super) has_leaders: bool,
 
     sizes: Sizes,
     pub(super) thresholds: Numbered<Threshold>,
@@ -121,6 +123,7 @@ impl<'a> Handlers<'a> {
             replies: FxHashMap::default(),
             comparisons: FxHashMap::default(),
             has_epochs: false,
+            has_leaders: false,
             sizes,
             thresholds: Numbered::default(),
             is_positive: Vec::new(),
@@ -207,6 +210,8 @@ fn each_ballot_of(reply: &mut Reply, mut visit: impl FnMut(&mut u64)) {
             Question::BallotAbove(ballot)
             | Question::EpochAbove(ballot)
             | Question::IsMarked(ballot)
+            | Question::Place(ballot)
+            | Question::IsLedByOwner(ballot)
             | Question::Log(LogQuestion::Append(_, ballot)),
         ) if *ballot != 0 => visit(ballot),
         Reply::Asks(Question::Insert(_, _, entry)) => entry.ballots.iter_mut().for_each(visit),
@@ -224,7 +229,8 @@ fn each_ballot_of(reply: &mut Reply, mut visit: impl FnMut(&mut u64)) {
                 visit(term);
             }
             let terms = effects.commits.iter_mut().filter_map(|commit| commit.term.as_mut());
-            terms.filter(|term| **term != 0).for_each(visit);
+            let counted = effects.applied.iter_mut().filter_map(|entry| entry.counted_in.as_mut());
+            terms.chain(counted).filter(|term| **term != 0).for_each(visit);
         }
         _ => {}
     }

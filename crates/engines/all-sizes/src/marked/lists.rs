@@ -10,6 +10,7 @@ use rustc_hash::FxHashMap;
 
 use super::Few;
 use super::certificate::DATUM_BALLOTS_MAX;
+use super::chains;
 use super::classes::{C, Class, Places};
 use super::division::Division;
 use super::effort::{Effort, Interruption, Result};
@@ -423,6 +424,12 @@ impl<'a, 'm> Lists<'a, 'm> {
                     rule.log_effects.commits_early |= commit.term.is_some_and(|term| term < C);
                 }
             }
+            for entry in &effects.applied {
+                let ballot = entry.counted_in.filter(|ballot| *ballot != 0);
+                let chain = chains::of_entry(entry.is_marked, ballot.map(|ballot| ballot.cmp(&C)));
+                rule.log_effects.committed.push(chain);
+                rule.log_effects.decisive.extend(ballot.map(|_| chain));
+            }
             rule.log_effects.has_incomplete_log =
                 effects.logs.iter().any(|log| !has_first_k(execution.chain(*log)));
         }
@@ -436,6 +443,13 @@ impl<'a, 'm> Lists<'a, 'm> {
         let mut all = Vec::new();
         for (ending, writes) in rules {
             let mut rule = Rule { ending, ..rule.clone() };
+            if rule.ending == Ending::Crash {
+                // Nothing is applied before all records are stored. A leader that counts its own
+                // copy in this step would else seem to have counted one that it has lost.
+                rule.log_effects.committed.clear();
+                rule.log_effects.decisive.clear();
+                rule.log_effects.commits_early = false;
+            }
             self.add_writes(&mut rule, own, execution, writes)?;
             if rule.ending == Ending::Complete && has_effects {
                 for (audience, message) in &effects.sends {
@@ -572,7 +586,9 @@ impl<'a, 'm> Lists<'a, 'm> {
             edges,
             at_most,
             has_epochs: self.handlers.has_epochs,
+            has_leaders: self.handlers.has_leaders,
             has_log: self.handlers.machine.has_log(),
+            has_marked_slot: self.handlers.machine.has_marked_slot(),
             value_count: self.handlers.machine.value_count(),
         })
     }

@@ -11,6 +11,9 @@ use super::worlds::{Case, World};
 /// Returns the first fact of the usual argument that is false in a world with a wrong output.
 pub(super) fn cause(rules: &Rules, case: &Case, world: &World) -> Alarm {
     let copies = &case.quorums[0];
+    if rules.has_marked_slot {
+        return Alarm::TwoEntries(copies.threshold);
+    }
 
     if let Some(Deeds::Membership { deliveries, .. }) = copies.duty.as_ref().map(|duty| &duty.deeds)
     {

@@ -112,6 +112,13 @@ impl Execution {
         all
     }
 
+    /// Returns the execution that misses a quorum for the marked slot, and the one that finds it.
+    pub(super) fn copies(self, register: u8, threshold: ThresholdId) -> Vec<Self> {
+        let mut found = self.clone();
+        found.counting.push(Counting::Replicated(register, threshold));
+        vec![self.answered(Answer::Truth(false)), found.answered(Answer::Truth(true))]
+    }
+
     /// Returns the execution with each index that a quorum may have reached.
     pub(super) fn replicated(mut self, register: u8, threshold: ThresholdId) -> Vec<Self> {
         let mut all = self.with_indices(&[Length::Short, Length::Covering]);

@@ -21,10 +21,17 @@ pub(super) fn open_world<'a>(worlds: &'a Worlds<'a>) -> Result<OpenWorld<'a>> {
 /// proof about logs rests on that.
 pub(super) fn prove_unique_entries(open: &OpenWorld<'_>) -> Result<Option<Alarm>> {
     let (worlds, rules) = (open.worlds, open.worlds.rules);
+    if rules.has_leaders {
+        return Ok(Some(Alarm::HasLeaders));
+    }
     for rule in &rules.rules {
         if let Ending::Failure(text) = &rule.ending {
             return Ok(Some(Alarm::Fails(text.clone())));
         }
+    }
+
+    if rules.rules.iter().all(|rule| rule.log_effects.marked_appends.is_empty()) {
+        return Ok(None);
     }
 
     // L is what the first of two such appends makes, and the owner is its process.
@@ -71,9 +78,15 @@ pub(super) fn prove_commitment(open: &OpenWorld<'_>) -> Result<Commitment> {
     // Of the decisive chains that reach k, L has the lowest last term.
     let is_earlier = |chain: &Chain| chain.term < Some(Ordering::Equal);
     let lack = |rule: &Rule, _| rule.log_effects.decisive.iter().any(is_earlier);
-    let runs = Runs { drawer: Drawer::Anybody, lack: &lack };
+    let mut runs = Runs { drawer: Drawer::Owner, lack: &lack };
     let duty_of_owner = open.duty(Deeds::CommittingMarked);
-    let election = duty_of_owner.as_ref().and_then(|duty| open.quorum_before(duty));
+
+    // The owner counts L. If that takes the process whose ballot c is, no election is needed.
+    let mut election = None;
+    if rules.has_epochs || is_counted_by_other(&worlds.of(runs)?, rules) {
+        runs.drawer = Drawer::Anybody;
+        election = duty_of_owner.as_ref().and_then(|duty| open.quorum_before(duty));
+    }
 
     let mut tests = BTreeMap::<ThresholdId, Vec<Test>>::new();
     for step in open.doing(&Deeds::CommittingMarked).filter(|step| step.is_owner) {
@@ -103,6 +116,12 @@ pub(super) fn prove_commitment(open: &OpenWorld<'_>) -> Result<Commitment> {
         of_leaders = of_leaders.or_else(|| incomplete_leader(rules, &world));
     }
     Ok(Commitment { of_agreement: None, of_leaders })
+}
+
+/// Returns true if a process other than the owner may have L as a decisive output.
+fn is_counted_by_other(world: &World, rules: &Rules) -> bool {
+    let counts = |rule: usize| rules.rules[rule].log_effects.decisive.contains(&Chain::MARKED);
+    world.followed.iter().any(|&(rule, is_owner)| !is_owner && counts(rule))
 }
 
 /// Looks for a process that has led a term above c, and lacks one of the first k entries of L. The

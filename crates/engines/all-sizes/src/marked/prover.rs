@@ -39,6 +39,15 @@ const LOG_SENTENCES: [&str; 3] = [
      applied at k.",
 ];
 
+const SLOT_SENTENCES: [&str; 2] = [
+    "Say that two processes apply different entries in the slot k. Let c be the lowest ballot in \
+     which a process counts a quorum for k, and let v be its entry there. Mark the members of \
+     that quorum.",
+    "A marked process stores v in k before it takes part in a ballot above c, and every later \
+     leader hears from one of them. So no later leader has another entry for k, and only v is \
+     applied there.",
+];
+
 /// Returns true if the method can prove a requirement with this name, of a replicated log or else
 /// of consensus.
 pub fn is_covered(requirement: &str, has_log: bool) -> bool {
@@ -217,7 +226,8 @@ impl<'a> Prover<'a> {
             );
         }
         if is_proved(LOG_AGREEMENT) && rules.has_log {
-            sentences.extend(LOG_SENTENCES.map(String::from));
+            let of_log = if rules.has_marked_slot { &SLOT_SENTENCES[..] } else { &LOG_SENTENCES };
+            sentences.extend(of_log.iter().copied().map(String::from));
         }
         if is_proved(TERMINATION) {
             sentences.push(

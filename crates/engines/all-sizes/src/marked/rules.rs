@@ -109,7 +109,7 @@ pub(super) enum Counting {
     Tests(u8, ThresholdId, bool),
     /// Takes the highest entry of a dict.
     Selects(Selection),
-    /// Finds that so many processes have reached the length of L in a table.
+    /// Finds that so many processes have reached the length of L in a table, or have the slot k.
     Replicated(u8, ThresholdId),
 }
 
@@ -294,7 +294,10 @@ pub(super) struct Rules {
 
     /// Whether some step draws a ballot that other processes can get too.
     pub(super) has_epochs: bool,
+    /// Whether each epoch has a leader by a fixed order. The owner is then the leader of c.
+    pub(super) has_leaders: bool,
     pub(super) has_log: bool,
+    pub(super) has_marked_slot: bool,
     pub(super) value_count: u8,
 }
 

@@ -180,10 +180,12 @@ fn cases(
     let quorum = Quorum { threshold, duty: deeds.and_then(|deeds| open.duty(deeds)) };
     let without_request = Case { quorums: vec![quorum], duty_of_owner: None };
 
-    // If anybody can draw c, the owner is by definition the one who sends the request.
+    // If anybody can draw c and nobody leads it, the owner is by definition the one who sends the
+    // request.
+    let is_owner_free = open.runs.drawer == Drawer::Anybody && !rules.has_leaders;
     let lack = |rule: &Rule, is_owner: bool| {
         let mut sent = rule.sends.iter().map(|(_, message)| request_of(rules, *message));
-        let is_meant = is_owner || open.runs.drawer == Drawer::Anybody;
+        let is_meant = is_owner || is_owner_free;
         (open.runs.lack)(rule, is_owner) || is_meant && sent.any(|sent| requests.contains(&sent))
     };
     let unasked = open.worlds.of(Runs { lack: &lack, ..open.runs })?;
@@ -267,6 +269,10 @@ pub(super) fn prove_one_leader(worlds: &Worlds<'_>, leadership: u8) -> Result<Op
         return Ok(None);
     }
 
+    // What follows chooses the owner.
+    if rules.has_leaders {
+        return Ok(Some(Alarm::HasLeaders));
+    }
     let open = OpenWorld::new(worlds, Runs { drawer: Drawer::Anybody, lack })?;
     let duty_of_owner = open.duty(Deeds::Leading(leadership));
     let quorum = duty_of_owner.as_ref().and_then(|duty| open.quorum_before(duty));

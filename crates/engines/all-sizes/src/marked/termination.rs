@@ -21,6 +21,9 @@ pub(super) fn prove(rules: &Rules, facts: &Facts, effort: &Effort<'_>) -> Result
     if rules.variables.iter().any(|variable| variable.kind == VariableKind::Role) {
         return Ok(Some(Alarm::HasRoles));
     }
+    if rules.has_leaders {
+        return Ok(Some(Alarm::HasLeaders));
+    }
     if let Some(alarm) = endless_messages(rules) {
         return Ok(Some(alarm));
     }

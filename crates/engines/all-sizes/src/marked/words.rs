@@ -183,6 +183,13 @@ impl<'a> Writer<'a> {
                 format!("two processes may lead in one term, {quorums}")
             }
             Alarm::TwoLeaders(None) => "a process may lead without having counted a quorum".into(),
+            Alarm::HasLeaders => {
+                "this proof covers only what is decided if the handlers use leader_of".into()
+            }
+            Alarm::TwoEntries(threshold) => {
+                let quorums = self.intersection(threshold, facts);
+                format!("two processes may apply different entries in one slot, {quorums}")
+            }
             Alarm::TwoAppenders(Some(threshold)) => {
                 let quorums = self.intersection(threshold, facts);
                 format!("two processes may append in one term, {quorums}")
@@ -193,6 +200,10 @@ impl<'a> Writer<'a> {
             Alarm::AppendsAgain => "a leader may append twice at one index in its term; it must \
                 delete nothing from its log while it leads, ignore the entries that it has \
                 broadcast itself, and lead only once in a term"
+                .into(),
+            Alarm::AppliesWithoutQuorum if self.rules.has_marked_slot => "a process may apply an \
+                entry that no quorum is known to have; a leader must commit or learn it in the step \
+                in which reached_by or accepted_through has found that quorum"
                 .into(),
             Alarm::AppliesWithoutQuorum => "a process may apply an entry that no quorum is known \
                 to have; a leader must get its commit index from reached_by of a q.Indices \

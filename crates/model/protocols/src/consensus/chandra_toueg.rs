@@ -15,7 +15,8 @@
 //! With `detector=any` a process is as in the paper's proof of safety. It may suspect its
 //! coordinator at any time, waits for its own input, and takes a message only in that message's
 //! round. The heartbeats and the buffer for later rounds add no run to those: to buffer a message
-//! is to delay it, and to adopt an estimate is to get it as an input.
+//! is to delay it, and to adopt an estimate is to get it as an input. With that setting the
+//! handlers are anonymous, and are proved safe for all sizes.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -24,13 +25,17 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{
     Ballot, Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Epoch, Faults, Group,
-    Links, Mutation, Parameter, Process, Protocol, Setup, SubProtocol, Timing, Value, mutants,
-    rules,
+    Links, Mutation, Parameter, Protocol, Reflect, Renamed, Renaming, Setup, SubProtocol, Timing,
+    Value, mutants, rules,
 };
 use quorate_problems::Consensus;
+use quorate_threshold::Threshold;
+use quorate_threshold::voting::{
+    Answers, Name, NoVoters, Opaque, Reports, Shown, Voting, VotingContext, VotingHandlers,
+};
 
 use crate::detector::heartbeat::{self, HeartbeatDetector};
-use crate::quorum::majority;
+use crate::quorum::{half, majority};
 
 rules! {
     ESTIMATE = "P1": "In each round, send the coordinator your estimate, and the round in which \
@@ -66,8 +71,10 @@ mutants! {
 pub struct Config {
     /// The values that may be proposed.
     pub domain: Domain,
-    /// The coordinator of round 1.
-    pub first_coordinator: Process,
+    /// The size of a quorum.
+    pub majority: Threshold,
+    /// The size that some mutants take for one.
+    pub half: Threshold,
     /// The configuration of the heartbeat failure detector.
     pub detector: heartbeat::Config,
     /// True if a timer for each round takes the place of that detector, and no message is buffered.
@@ -106,14 +113,31 @@ impl quorate_kernel::Message for Message {
     }
 }
 
+/// A timer of the failure detector.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Reflect)]
+pub enum Timer {
+    /// Fires when the next heartbeat is due.
+    Heartbeat,
+    /// Fires when this process has been silent for too long.
+    Overdue(Name),
+}
+
+impl Renamed for Timer {
+    fn rename(&mut self, by: &Renaming) {
+        if let Self::Overdue(process) = self {
+            process.rename(by);
+        }
+    }
+}
+
 /// The estimates, proposal and acknowledgements that a Chandra-Toueg process has received for one
 /// round.
 #[derive(Clone, Default, Data)]
 pub struct RoundMessages {
     /// Estimates, by sender: the round of the last update, and the value.
-    estimates: BTreeMap<Process, (Epoch, Value)>,
+    estimates: Reports<Value>,
     proposal: Option<Value>,
-    replies: BTreeMap<Process, bool>,
+    replies: Answers,
 }
 
 /// The phase of a Chandra-Toueg round that a process is in.
@@ -134,12 +158,15 @@ pub enum Phase {
     Done,
 }
 
+/// Consensus with a rotating coordinator.
+pub type ChandraToueg = Voting<Node>;
+
 /// The state of one process of Chandra-Toueg consensus.
 #[derive(Clone, Data)]
-pub struct ChandraToueg {
+pub struct Node {
     round: Epoch,
     /// The coordinator of that round.
-    coordinator: Process,
+    coordinator: Name,
     phase: Phase,
     estimate: Value,
     /// The round in which the estimate was last adopted from a coordinator's proposal; 0 if it
@@ -148,36 +175,52 @@ pub struct ChandraToueg {
     /// The messages received for the current round and later ones.
     received: BTreeMap<Epoch, RoundMessages>,
     /// The eventually perfect failure detector. Each false suspicion increases its timeout.
-    detector: HeartbeatDetector,
+    detector: Opaque<HeartbeatDetector>,
 }
 
-type Cx<'a> = Context<'a, ChandraToueg>;
+impl Shown for HeartbeatDetector {}
 
-/// Runs a handler of the heartbeat failure detector, as a sub-protocol of Chandra-Toueg consensus.
-fn with_detector(cx: &mut Cx<'_>, handler: impl FnOnce(&mut Context<'_, HeartbeatDetector>)) {
-    let part = SubProtocol {
-        config: &cx.config.detector,
-        stable: &|_| (),
-        record: &|()| (),
-        message: &Message::Alive,
-        timer: &|timer| timer,
-    };
-    // The detector is polled, so its outputs (changes of suspicion) are discarded.
-    cx.part(&part, RULES.len(), handler);
-}
+type Cx<'a> = VotingContext<'a, Node>;
 
 /// Returns the quorum size: a majority, or n/2 if the mutation `half` is active.
-fn quorum(half: Mutation, cx: &Cx<'_>) -> usize {
-    if cx.has_mutation(half) { (cx.group.size() / 2).max(1) } else { majority(cx.group) }
+fn quorum<'a>(half: Mutation, cx: &Cx<'a>) -> &'a Threshold {
+    if cx.has_mutation(half) { &cx.config.half } else { &cx.config.majority }
 }
 
-impl ChandraToueg {
+impl Node {
+    /// Runs a handler of the heartbeat failure detector, as a sub-protocol.
+    fn with_detector(
+        &mut self,
+        cx: &mut Cx<'_>,
+        handler: impl Fn(&mut HeartbeatDetector, &mut Context<'_, HeartbeatDetector>),
+    ) {
+        let part = SubProtocol {
+            config: &cx.config.detector,
+            stable: &|_| (),
+            record: &|()| (),
+            message: &Message::Alive,
+            timer: &|timer| match timer {
+                heartbeat::Timer::Heartbeat => Timer::Heartbeat,
+                heartbeat::Timer::Overdue(process) => Timer::Overdue(process.into()),
+            },
+        };
+
+        // The detector is polled, so its outputs (changes of suspicion) are discarded.
+        cx.with_real_context(|cx| {
+            cx.part(&part, RULES.len(), |cx| handler(self.detector.real_mut(), cx));
+        });
+    }
+
+    fn suspects_coordinator(&self, cx: &Cx<'_>) -> bool {
+        !cx.config.has_any_detector && self.detector.real().suspects(*self.coordinator.real())
+    }
+
     fn start_round(&mut self, cx: &mut Cx<'_>) {
         cx.cite(ESTIMATE);
         self.round = cx.epoch_above(self.round);
         self.received = self.received.split_off(&self.round);
-        self.coordinator = cx.leader_of(self.round, cx.config.first_coordinator);
-        self.phase = if self.coordinator == cx.me { Phase::Estimates } else { Phase::Proposal };
+        self.coordinator = cx.leader_of(self.round);
+        self.phase = if self.coordinator == cx.me() { Phase::Estimates } else { Phase::Proposal };
         cx.send(self.coordinator, Message::Estimate(self.round, self.estimate, self.timestamp));
         self.await_coordinator(cx);
     }
@@ -186,7 +229,7 @@ impl ChandraToueg {
     fn await_coordinator(&self, cx: &mut Cx<'_>) {
         if cx.config.has_any_detector {
             let timeout_ticks = 2 * cx.config.detector.initial_timeout_ticks;
-            cx.set_timer(heartbeat::Timer::Overdue(self.coordinator), timeout_ticks);
+            cx.set_timer_for(self.coordinator, Timer::Overdue, timeout_ticks);
         }
     }
 
@@ -204,23 +247,24 @@ impl ChandraToueg {
     fn advance(&mut self, cx: &mut Cx<'_>) {
         while match self.phase {
             Phase::Estimates => self.propose(cx),
-            Phase::Proposal => self.reply(self.detector.suspects(self.coordinator), cx),
+            Phase::Proposal => self.reply(self.suspects_coordinator(cx), cx),
             Phase::Replies => self.conclude(cx),
             Phase::Idle | Phase::Finished | Phase::Done => false,
         } {}
     }
 
     fn propose(&mut self, cx: &mut Cx<'_>) -> bool {
-        let Some(received) = self.received.get(&self.round) else { return false };
-        if received.estimates.len() < quorum(FEW_ESTIMATES, cx) {
+        let Some(received) = self.received.get_mut(&self.round) else { return false };
+        let estimates = &mut received.estimates;
+        let Some(mut value) = cx.latest_of_quorum(estimates, None, quorum(FEW_ESTIMATES, cx))
+        else {
             return false;
-        }
-        let estimates = received.estimates.values();
-        let latest = match cx.has_mutation(EARLIEST) {
-            true => estimates.min_by_key(|(timestamp, _)| *timestamp),
-            false => estimates.max_by_key(|(timestamp, _)| *timestamp),
         };
-        let Some((_, value)) = latest.copied() else { return false };
+        if cx.has_mutation(EARLIEST) {
+            let earliest = estimates.real().values().min_by_key(|(timestamp, _)| *timestamp);
+            value = earliest.map_or(value, |(_, value)| *value);
+        }
+
         cx.cite(PROPOSE);
         self.phase = Phase::Proposal;
         cx.broadcast(Message::Propose(self.round, value));
@@ -238,8 +282,10 @@ impl ChandraToueg {
         } else {
             return false;
         }
+
+        // A coordinator never suspects itself.
         cx.send(self.coordinator, Message::Reply(self.round, proposal.is_some()));
-        if self.coordinator == cx.me {
+        if proposal.is_some() && self.coordinator == cx.me() {
             self.phase = Phase::Replies
         } else {
             self.finish_round(cx)
@@ -248,18 +294,17 @@ impl ChandraToueg {
     }
 
     fn conclude(&mut self, cx: &mut Cx<'_>) -> bool {
-        let Some(received) = self.received.get(&self.round) else { return false };
+        let Some(received) = self.received.get_mut(&self.round) else { return false };
         let enough = quorum(FEW_ACKS, cx);
-        let acked = received.replies.values().filter(|acked| **acked).count();
-        let counted = if cx.has_mutation(ACKS_ONLY) { acked } else { received.replies.len() };
-        if counted < enough {
-            return false;
-        }
-        if acked >= enough {
+        if cx.have_agreed(&mut received.replies, enough) {
             cx.cite(DECIDE);
             self.decide(self.estimate, cx);
             return false;
         }
+        if cx.has_mutation(ACKS_ONLY) || !cx.have_answered(&received.replies, enough) {
+            return false;
+        }
+
         cx.cite(FAIL);
         self.finish_round(cx);
         true
@@ -268,14 +313,17 @@ impl ChandraToueg {
     fn decide(&mut self, value: Value, cx: &mut Cx<'_>) {
         let learned = self.phase != Phase::Replies;
         if !learned || !cx.has_mutation(NO_RELAY) {
-            for other in cx.group.others(cx.me) {
-                cx.send(other, Message::Decided(value));
-            }
+            cx.send_to_others(Message::Decided(value));
         }
         self.phase = Phase::Done;
         self.estimate = value;
         self.received.clear();
-        with_detector(cx, |cx| self.detector.stop(cx));
+
+        if cx.config.has_any_detector {
+            cx.cancel_timers_for_others(Timer::Overdue);
+        } else {
+            self.with_detector(cx, HeartbeatDetector::stop);
+        }
         cx.output(value);
     }
 
@@ -293,39 +341,53 @@ impl ChandraToueg {
             self.start_round(cx);
         }
     }
+
+    /// Keeps the estimates of the first majority. Returns false if the round is not kept.
+    fn keep_estimate(&mut self, round: Epoch, estimate: (Epoch, Value), cx: &Cx<'_>) -> bool {
+        // In its current round, a coordinator proposes as soon as it has those.
+        let is_current = round == self.round && !cx.has_mutation(FEW_ESTIMATES);
+        let is_collecting = self.phase == Phase::Estimates;
+        let Some(RoundMessages { estimates, .. }) = self.round_messages(round, cx) else {
+            return false;
+        };
+
+        let has_room = || estimates.real().len() < majority(cx.real_group());
+        let is_wanted = if is_current { is_collecting } else { has_room() };
+        if is_wanted {
+            estimates.add(cx.sender(), estimate.0, estimate.1);
+        }
+        true
+    }
 }
 
-impl Protocol for ChandraToueg {
+impl VotingHandlers for Node {
     type Problem = Consensus;
     type Config = Config;
     type Message = Message;
-    type Timer = heartbeat::Timer;
+    type Timer = Timer;
     type Stable = ();
+    type Tally = NoVoters;
 
     const ROUND_INVARIANT: bool = true;
-
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
 
     fn ballot(&self) -> Ballot {
         self.round.into()
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let detector = HeartbeatDetector::new(&cx.config.detector, cx.group);
-        if !cx.config.has_any_detector {
-            with_detector(cx, |cx| detector.start_monitoring(cx));
-        }
-        Self {
+        let mut new = Self {
             round: Epoch::default(),
-            coordinator: cx.config.first_coordinator,
+            coordinator: cx.special(),
             phase: Phase::Idle,
             estimate: Value::DEFAULT,
             timestamp: Epoch::default(),
             received: BTreeMap::new(),
-            detector,
+            detector: cx.shown(|config, group| HeartbeatDetector::new(&config.detector, group)),
+        };
+        if !cx.config.has_any_detector {
+            new.with_detector(cx, |detector, cx| detector.start_monitoring(cx));
         }
+        new
     }
 
     fn on_input(&mut self, input: Value, cx: &mut Cx<'_>) {
@@ -335,21 +397,24 @@ impl Protocol for ChandraToueg {
         }
     }
 
-    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
-        if self.phase == Phase::Done || from.0 >= cx.group.n {
+    fn on_message(&mut self, message: Message, cx: &mut Cx<'_>) {
+        if self.phase == Phase::Done {
             return;
         }
+
         let domain = cx.config.domain;
         match message {
             Message::Estimate(round, value, timestamp) if domain.contains(value) => {
-                let Some(received) = self.round_messages(round, cx) else { return };
-                if received.estimates.len() < majority(cx.group) {
-                    received.estimates.entry(from).or_insert((timestamp, value));
+                if !self.keep_estimate(round, (timestamp, value), cx) {
+                    return;
                 }
                 self.adopt_if_idle(value, cx);
             }
             Message::Propose(round, value) if domain.contains(value) => {
-                if round == self.round && from != self.coordinator {
+                // A coordinator that collects estimates has not proposed yet.
+                let is_foreign =
+                    || self.phase == Phase::Estimates || cx.sender() != self.coordinator;
+                if round == self.round && is_foreign() {
                     return;
                 }
                 let Some(received) = self.round_messages(round, cx) else { return };
@@ -358,30 +423,35 @@ impl Protocol for ChandraToueg {
             }
             Message::Reply(round, acked) => {
                 let Some(received) = self.round_messages(round, cx) else { return };
-                received.replies.entry(from).or_insert(acked);
+                received.replies.add(cx.sender(), acked);
             }
             Message::Decided(value) if domain.contains(value) => {
                 cx.cite(DELIVER);
                 self.decide(value, cx);
             }
             Message::Alive(heartbeat) => {
-                with_detector(cx, |cx| self.detector.on_message(from, heartbeat, cx))
+                let from = *cx.sender().real();
+                self.with_detector(cx, |detector, cx| detector.on_message(from, heartbeat, cx));
             }
             _ => return,
         }
         self.advance(cx);
     }
 
-    fn on_timer(&mut self, timer: heartbeat::Timer, cx: &mut Cx<'_>) {
+    fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
         match self.phase {
             Phase::Done => {}
             Phase::Finished => self.start_round(cx),
             Phase::Proposal if cx.config.has_any_detector => {
-                _ = self.reply(self.coordinator != cx.me, cx)
+                _ = self.reply(self.coordinator != cx.me(), cx)
             }
             _ if cx.config.has_any_detector => {}
             _ => {
-                with_detector(cx, |cx| self.detector.on_timer(timer, cx));
+                let timer = match timer {
+                    Timer::Heartbeat => heartbeat::Timer::Heartbeat,
+                    Timer::Overdue(process) => heartbeat::Timer::Overdue(*process.real()),
+                };
+                self.with_detector(cx, |detector, cx| detector.on_timer(timer, cx));
                 self.advance(cx);
             }
         }
@@ -425,6 +495,10 @@ impl Protocol for ChandraToueg {
         }
     }
 
+    fn is_anonymous(setup: &Setup) -> bool {
+        setup.choice(&DETECTOR) == Ok("any")
+    }
+
     fn configure(setup: &Setup) -> Result<Config, String> {
         setup.check_known_with(&[DETECTOR], &["period", "timeout", "patience"])?;
         let delay = setup.delay_ticks;
@@ -441,7 +515,8 @@ impl Protocol for ChandraToueg {
         let has_any_detector = setup.choice(&DETECTOR)? == "any";
         Ok(Config {
             domain: setup.domain,
-            first_coordinator: setup.special,
+            majority: Threshold::majority(),
+            half: half(),
             detector,
             has_any_detector,
         })

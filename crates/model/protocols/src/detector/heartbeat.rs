@@ -85,7 +85,7 @@ impl Renamed for Timer {
 }
 
 /// The state of one process of the heartbeat failure detector.
-#[derive(Clone, Data)]
+#[derive(Clone, Default, Data)]
 pub struct HeartbeatDetector {
     suspects: ProcessSet,
     /// The current timeout for each process, in ticks.

@@ -10,6 +10,7 @@ use quorate_problems::LogRequest;
 mod batch;
 pub mod craq;
 mod entry;
+mod for_proofs;
 mod heartbeat_backoff;
 pub mod kafka;
 pub mod multi_paxos;
@@ -20,6 +21,7 @@ pub mod viewstamped;
 pub mod zab;
 
 pub use entry::CommandEntry;
+pub use for_proofs::{Repeated, StoredFlag};
 
 /// The immutable configuration of a log protocol whose first leader is known to all.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

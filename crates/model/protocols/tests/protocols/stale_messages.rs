@@ -105,8 +105,12 @@ fn a_raft_server_does_not_vote_in_a_term_of_which_it_has_an_entry() {
 #[test]
 fn a_paxos_leader_proposes_a_command_only_after_the_one_before_it_is_chosen() {
     let mut leader = Driven::<multi_paxos::MultiPaxos>::booted(0);
-    assert!(!leader.receive(1, multi_paxos::Message::Forward(1, Value(0))).is_empty());
-    assert!(leader.receive(1, multi_paxos::Message::Forward(2, Value(0))).is_empty());
+    let forward = |number| {
+        let command = Submission { client: Process(1), number, value: Value(0) };
+        multi_paxos::Message::Forward(command.into())
+    };
+    assert!(!leader.receive(1, forward(1)).is_empty());
+    assert!(leader.receive(1, forward(2)).is_empty());
 }
 
 /// FloodSet relays each new value in the next round, which shows when it has read a message.

@@ -6,9 +6,11 @@ use alloc::vec::Vec;
 use quorate_kernel::{Bits, Data, Domain, Process, Value};
 
 use super::dialogue;
-use super::log::{Index, Log, Payload};
+use super::index::Index;
+use super::log::{Log, Payload};
 use super::names::Name;
 use super::opaque::{Content, Opaque};
+use super::replica::Replica;
 use super::symbols::Meaning;
 
 /// A command of some client.
@@ -89,7 +91,6 @@ impl Commands {
 impl Outbox {
     /// Adds the next command.
     pub fn push(&mut self, value: Value) {
-        dialogue::require_log();
         if !dialogue::is_in_proof() {
             self.real.push(value);
         }
@@ -104,16 +105,15 @@ impl Outbox {
     }
 
     /// Returns the commands of the process `me` that a log lacks up to an index.
-    pub fn missing_from(&self, log: &Log, through: Index, me: Name) -> Commands {
+    pub fn missing_from(&self, log: &impl Replica, through: Index, me: Name) -> Commands {
         if dialogue::is_in_proof() {
             return Commands::of(Meaning::Unknown);
         }
-        let is_missing =
-            |command: &Submission| !log.has(command.client, command.number, through.real);
+        let is_missing = |command: &Submission| !log.has(*command, through.real);
         Vec::from_iter(self.submissions(me).filter(is_missing)).into()
     }
 
-    fn submissions(&self, me: Name) -> impl Iterator<Item = Submission> {
+    pub(super) fn submissions(&self, me: Name) -> impl Iterator<Item = Submission> {
         let numbered = (1..=u16::MAX).zip(&self.real);
         numbered.map(move |(number, &value)| Submission { client: me.real, number, value })
     }
@@ -126,15 +126,8 @@ impl Log {
             return dialogue::either();
         }
 
-        let Submission { client, number, .. } = command.real;
-        let has = |number| self.has(client, number, u64::MAX);
+        let number = command.real.number;
+        let has = |number| self.has(Submission { number, ..command.real }, u64::MAX);
         !has(number) && (number <= 1 || has(number - 1))
-    }
-
-    fn has(&self, client: Process, number: u16, through: u64) -> bool {
-        self.real.iter().zip(1..=through).any(|(entry, _)| match entry.item {
-            Payload::Command(of_client, of_number, _) => (of_client, of_number) == (client, number),
-            Payload::Noop | Payload::Members(_) => false,
-        })
     }
 }

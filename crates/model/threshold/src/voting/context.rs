@@ -4,17 +4,18 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::engine::epoch_of;
 use quorate_kernel::{
-    Ballot, Bits, Cost, Data, Description, Epoch, Fields, Figure, Group, Message, Mutation,
-    Problem, Process, Reflect, Renamed, Request, RuleId, Setup, Stable, Value,
+    Ballot, Bits, Context, Cost, Data, Description, Epoch, Fields, Figure, Group, Message,
+    Mutation, Problem, Process, Reflect, Renamed, Request, RuleId, Setup, Stable, Value,
 };
 
-use super::dialogue;
-use super::machine::{Audience, Commit, Handle, Party};
+use super::dialogue::{self, Followed};
+use super::first_ballot::First;
+use super::machine::{Applied, Audience, Commit, Handle, Party};
 use super::names::Name;
 use super::patterns::ballot_of;
 use super::problem::VotingProblem;
+use super::protocol::Voting;
 use crate::formula::Threshold;
 
 /// One process of a consensus protocol or of a replicated log, or one part of the former, that
@@ -41,6 +42,9 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
     /// Whether the handlers behave identically when every ballot is raised by a multiple of n.
     const ROUND_INVARIANT: bool = false;
 
+    /// Whether [`VotingHandlers::is_obsolete`] is implemented.
+    const HAS_OBSOLETE_MESSAGES: bool = false;
+
     /// Creates the state at first boot and after every restart. All sets of voters are empty.
     fn start(cx: &mut VotingContext<'_, Self>) -> Self;
 
@@ -57,6 +61,12 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
 
     /// Handles the expiry of a timer.
     fn on_timer(&mut self, timer: Self::Timer, cx: &mut VotingContext<'_, Self>) {}
+
+    /// Returns true if this process will ignore the message in every future state. Only searches
+    /// ask that, so it may look at real data.
+    fn is_obsolete(&self, from: Name, message: &Self::Message) -> bool {
+        false
+    }
 
     /// Returns the protocol's name, source, system model, claims and rules.
     fn describe() -> Description {
@@ -88,8 +98,9 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
     }
 
     /// Returns the stable storage of each process before its first boot, if a run of a replicated
-    /// log begins with the [special](VotingContext::is_special) process as the leader of a term.
-    fn first_storage(leader: Name, term: Epoch) -> Option<Self::Stable> {
+    /// log begins with the [special](VotingContext::is_special) process as the leader of a
+    /// term or a ballot.
+    fn first_storage(leader: Name, first: First) -> Option<Self::Stable> {
         None
     }
 
@@ -122,7 +133,7 @@ pub trait VotingHandlers: Data + Bits + Fields + Reflect {
 
 /// Returns true if each run begins with a leader. Proofs and runs must agree on that.
 pub(super) fn has_first_leader<H: VotingHandlers>() -> bool {
-    H::first_storage(Name::default(), epoch_of(ballot_of(1))).is_some()
+    H::first_storage(Name::default(), First::in_proof(ballot_of(1))).is_some()
 }
 
 pub(super) type RecordOf<H> = <<H as VotingHandlers>::Stable as Stable>::Record;
@@ -131,9 +142,21 @@ pub(super) type OutputOf<H> = <<H as VotingHandlers>::Problem as Problem>::Outpu
 
 /// What a handler reports of its log in a proof.
 pub(super) enum LogEffect {
-    /// It leads a term, with this chain.
-    Lead(u64, Handle),
+    /// It leads a term, with this chain if the proof follows chains.
+    Lead(u64, Option<Handle>),
     Commit(Commit),
+    Applied(Applied),
+}
+
+/// What a handler does with a timer in a proof.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum TimerUse {
+    Set,
+    Cancel,
+    /// It sets one of the timers that differ only in a name.
+    SetOne,
+    /// It cancels some of those.
+    CancelSome,
 }
 
 /// What carries out the calls of a handler: an engine in a real group, or else the prover.
@@ -153,11 +176,15 @@ pub(super) trait Host<H: VotingHandlers> {
     fn choose(&mut self, options: u32) -> u32;
     fn is_special(&mut self) -> bool;
     fn name(&self, party: Party) -> Name;
+    fn special(&self) -> Name;
+    fn leader_of(&mut self, epoch: Epoch) -> Name;
 
-    // The first two are for a real group, and the last is for the prover.
+    // The first three are for a real group, and the last two are for the prover.
     fn group(&self) -> Group;
     fn send_to(&mut self, receiver: Process, message: H::Message);
+    fn with_context(&mut self, code: &mut dyn FnMut(&mut Context<'_, Voting<H>>));
     fn note(&mut self, effect: LogEffect);
+    fn note_timer(&mut self, timer: H::Timer, used: TimerUse);
 
     fn add_sender(&mut self, tally: &H::Tally) -> bool;
     fn has_reached(&mut self, tally: &H::Tally, threshold: &Threshold) -> bool;
@@ -232,7 +259,7 @@ impl<H: VotingHandlers> VotingContext<'_, H> {
     pub fn persist(&mut self, record: RecordOf<H>) {
         // The monitors hear only of the changes of a log that this context makes.
         let log = |cx: &Self| H::Problem::log(cx.stable()).map(|log| log.symbol);
-        let before = dialogue::has_log().then(|| log(self));
+        let before = dialogue::follows(Followed::Chains).then(|| log(self));
         self.host.persist(record);
         if before.is_some_and(|before| before != log(self)) {
             dialogue::refuse("a record changes the log; use append or splice".into());

@@ -15,6 +15,28 @@ use super::machine::{Answer, Datum, Handle, LogQuestion, Party, Question, Reply}
 /// The most questions that a handler may ask after one that has no answer.
 const GUESSES_MAX: usize = 1_000;
 
+/// The most choices within the code for one of many receivers.
+const LOCAL_CHOICES_MAX: usize = 8;
+
+/// What a proof follows of the log of a process.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Followed {
+    /// There is no log.
+    #[default]
+    Nothing,
+    /// It follows the classes of whole chains.
+    Chains,
+    /// It follows the marked slot.
+    Slot,
+}
+
+/// The answers to [`either`] in one run of some code, which the prover does not hear of.
+#[derive(Default)]
+struct LocalChoices {
+    answers: Vec<bool>,
+    used: usize,
+}
+
 /// What the current thread is running.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Running {
@@ -46,12 +68,27 @@ pub(super) struct Dialogue {
     asked: usize,
     /// The first reason why the step cannot be completed.
     interruption: Option<Reply>,
-    has_log: bool,
+    pub(super) followed: Followed,
     /// The questions that have only one true answer, and so are asked only once.
     facts: Vec<(Question, Answer)>,
-    /// Whether the handler is making one message for each of many receivers.
-    is_in_loop: bool,
+    /// It is set while the handler makes one message for each of many receivers.
+    loop_choices: Option<LocalChoices>,
+    /// The number of histories that have got a version.
+    versions: u8,
+    /// Whether the step has found a quorum to have the marked slot.
+    pub(super) has_found_copies: bool,
     pub(super) visit: Visit,
+}
+
+impl Dialogue {
+    /// Returns a number that no other history of this step has, and that is not 0.
+    pub(super) fn new_version(&mut self) -> u8 {
+        if self.versions == u8::MAX {
+            self.interruption.get_or_insert(Reply::Refuses("a step has too many histories".into()));
+        }
+        self.versions = self.versions.saturating_add(1);
+        self.versions
+    }
 }
 
 #[cfg(not(target_os = "none"))]
@@ -119,29 +156,30 @@ pub(super) fn run_as<T>(running: Running, code: impl FnOnce() -> T) -> T {
 }
 
 /// Begins a step whose first questions get these answers.
-pub(super) fn begin(answers: &[Answer], has_log: bool) {
+pub(super) fn begin(answers: &[Answer], followed: Followed) {
     with(|dialogue| {
         dialogue.answers.clear();
         dialogue.answers.extend_from_slice(answers);
         dialogue.facts.clear();
         dialogue.asked = 0;
         dialogue.interruption = None;
-        dialogue.has_log = has_log;
-        dialogue.is_in_loop = false;
+        dialogue.followed = followed;
+        dialogue.loop_choices = None;
+        dialogue.versions = 0;
+        dialogue.has_found_copies = false;
     });
 }
 
-/// Returns true if a handler of a replicated log is running for the prover.
+/// Returns true if a handler is running for a prover that follows this of its log.
 #[inline]
-pub(super) fn has_log() -> bool {
-    is_in_proof() && with(|dialogue| dialogue.has_log)
+pub(super) fn follows(wanted: Followed) -> bool {
+    is_in_proof() && with(|dialogue| dialogue.followed == wanted)
 }
 
-/// Refuses a handler of consensus that uses an [`Opaque`](super::Opaque), since its data has no
-/// symbols.
-pub(super) fn require_log() {
-    if is_in_proof() && !has_log() {
-        refuse("a handler uses a log, an index or a name, which needs ReplicatedLog".into());
+/// Refuses a handler that has some data, unless the proof follows this of its log.
+pub(super) fn require(wanted: Followed, noun: &str) {
+    if with(|dialogue| dialogue.followed != wanted) {
+        refuse(format!("a handler has {noun}, which does not fit its problem or its stable log"));
     }
 }
 
@@ -175,13 +213,24 @@ pub(super) fn fail(text: &str) {
     with(|dialogue| _ = dialogue.interruption.get_or_insert(Reply::Fails(text.into())));
 }
 
-/// Runs the code that makes the message for one of many receivers. An answer could differ between
-/// those, so the code may ask only what is the same for all.
-pub(super) fn in_loop<T>(code: impl FnOnce() -> T) -> T {
-    let was_in_loop = with(|dialogue| core::mem::replace(&mut dialogue.is_in_loop, true));
-    let result = code();
-    with(|dialogue| dialogue.is_in_loop = was_in_loop);
-    result
+/// Runs the code that makes the message for one of many receivers, and returns all its results. An
+/// answer could differ between receivers. So the code is run with both answers to each [`either`],
+/// and may ask the prover only what is the same for all.
+pub(super) fn in_loop<T>(code: impl Fn() -> T) -> Vec<T> {
+    let mut results = Vec::new();
+    let mut answers = Vec::new();
+    loop {
+        let choices = LocalChoices { answers, used: 0 };
+        let outer = with(|dialogue| dialogue.loop_choices.replace(choices));
+        results.push(code());
+        let choices = with(|dialogue| core::mem::replace(&mut dialogue.loop_choices, outer));
+
+        // The answers count upwards, like the digits of a number.
+        answers = choices.expect("it was set for the code").answers;
+        let Some(last) = answers.iter().rposition(|answer| !answer) else { return results };
+        answers.truncate(last);
+        answers.push(true);
+    }
 }
 
 /// Returns the answer to a question, if it has been given.
@@ -189,7 +238,7 @@ pub(super) fn ask(question: Question) -> Option<Answer> {
     let (answer, has_guessed_too_much) = with(|dialogue| {
         let is_for_all =
             matches!(question, Question::Variable(_) | Question::Log(LogQuestion::Empty));
-        if dialogue.is_in_loop && !is_for_all {
+        if dialogue.loop_choices.is_some() && !is_for_all {
             let why = "a message for each process or command depends on a comparison; make that \
                 before";
             dialogue.interruption.get_or_insert(Reply::Refuses(why.into()));
@@ -250,6 +299,21 @@ pub(super) fn truth(answer: Option<Answer>) -> bool {
 
 /// Returns each answer in some execution of the step.
 pub(super) fn either() -> bool {
+    let local = with(|dialogue| {
+        let choices = dialogue.loop_choices.as_mut()?;
+        if choices.used == LOCAL_CHOICES_MAX {
+            return None;
+        }
+        if choices.used == choices.answers.len() {
+            choices.answers.push(false);
+        }
+        choices.used += 1;
+        Some(choices.answers[choices.used - 1])
+    });
+    if let Some(answer) = local {
+        return answer;
+    }
+
     number(ask(Question::Choice(2)), 0) == 1
 }
 
@@ -259,6 +323,7 @@ pub(super) fn new_register() -> u8 {
 
 /// Returns the handle that is the one true answer to a question.
 pub(super) fn handle(question: LogQuestion) -> u8 {
+    require(Followed::Chains, "a log or an index");
     number(fact(Question::Log(question)), 0) as u8
 }
 

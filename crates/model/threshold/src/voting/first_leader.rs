@@ -1,18 +1,19 @@
 //! How a proof covers the runs that begin with a leader.
 //!
-//! The machine puts an *appointment* before the first boot. Any process may draw an epoch and ask
+//! The machine puts an *appointment* before the first boot. Any process may draw a ballot and ask
 //! the others to take the [first storage](VotingHandlers::first_storage) for it, which each does at
-//! most once. With a majority, that process is the special one. Each real run is what follows an
-//! appointment to which all agree, so the proof needs no argument about a first leader.
+//! most once. With a majority, that process is the special one, and tells the others to boot. Each
+//! real run is what follows an appointment to which all agree, so the proof needs no argument about
+//! a first leader.
 
 use alloc::format;
 use alloc::string::String;
 
-use quorate_kernel::engine::epoch_of;
-use quorate_kernel::{Data, Epoch};
+use quorate_kernel::{Ballot, Data};
 
 use super::context::VotingHandlers;
 use super::dialogue;
+use super::first_ballot::First;
 use super::machine::{Audience, Datum, Event, Party, Question, Variable, VariableKind};
 use super::names::Name;
 use super::patterns::{Patterns, ballot_of};
@@ -36,10 +37,14 @@ pub(super) enum Standing {
 #[derive(Clone, Copy, Data)]
 enum Appointment {
     /// A message that asks for the appointment of its sender.
-    Request(Epoch),
-    Consent(Epoch),
-    /// The memory of a process that counts those.
-    Counting(Epoch),
+    Request(Ballot),
+    Consent(Ballot),
+    /// The message that an appointment has succeeded.
+    Success(Ballot),
+    /// The standing of a process that waits for that.
+    Waiting(Ballot),
+    /// The memory of a process that counts consents.
+    Counting(Ballot),
     /// The content of the timer, which begins an appointment or the first boot.
     Due,
 }
@@ -69,31 +74,39 @@ pub(super) fn intercept<H: VotingHandlers>(step: &mut Step<'_>) -> Result<Option
     let has_storage =
         || dialogue::content(STANDING).is_none_or(|standing| standing.pattern != nothing);
     let patterns = &step.shared.patterns;
+    let waiting = || patterns.data::<Appointment>(&dialogue::content(STANDING)?);
 
     match step.event {
+        Event::Boot | Event::Timer(TIMER) if waiting().is_some() => {}
         Event::Boot | Event::Timer(TIMER) if has_storage() => return Ok(Some(Event::Boot)),
         Event::Boot => set_timer(step)?,
         Event::Timer(TIMER) => {
-            let number = dialogue::number(dialogue::ask(Question::EpochAbove(0)), 1);
-            let epoch = epoch_of(ballot_of(number));
-            take_storage::<H>(Meaning::Itself, epoch, step)?;
+            let number = dialogue::number(dialogue::ask(Question::BallotAbove(0)), 1);
+            let ballot = ballot_of(number);
+            take_storage::<H>(Meaning::Itself, ballot, step)?;
 
-            let request = datum(&mut step.shared.patterns, Appointment::Request(epoch))?;
+            let request = datum(&mut step.shared.patterns, Appointment::Request(ballot))?;
             step.effects.sends.push((Audience::Others, request));
-            count(epoch, dialogue::new_register(), Party::Itself, step)?;
+            count(ballot, dialogue::new_register(), Party::Itself, step)?;
         }
         Event::Message(message) => match patterns.data(message) {
-            Some(Appointment::Request(epoch)) if !has_storage() => {
-                take_storage::<H>(Meaning::Sender, epoch, step)?;
-                let consent = datum(&mut step.shared.patterns, Appointment::Consent(epoch))?;
+            Some(Appointment::Request(ballot)) if !has_storage() => {
+                take_storage::<H>(Meaning::Sender, ballot, step)?;
+                let consent = datum(&mut step.shared.patterns, Appointment::Consent(ballot))?;
                 step.effects.sends.push((Audience::Sender, consent));
             }
-            Some(Appointment::Consent(epoch)) => {
+            Some(Appointment::Consent(ballot)) => {
                 if let Some(memory) = dialogue::content(MEMORY)
-                    && patterns.data(&memory) == Some(Appointment::Counting(epoch))
+                    && patterns.data(&memory) == Some(Appointment::Counting(ballot))
                 {
-                    count(epoch, memory.voters[0], Party::Sender, step)?;
+                    count(ballot, memory.voters[0], Party::Sender, step)?;
                 }
+            }
+            Some(Appointment::Success(ballot))
+                if waiting() == Some(Appointment::Waiting(ballot)) =>
+            {
+                write_standing(Standing::Ordinary, step)?;
+                set_timer(step)?;
             }
             Some(_) => {}
             None => return Ok(Some(step.event.clone())),
@@ -111,27 +124,31 @@ fn set_timer(step: &mut Step<'_>) -> Result<(), String> {
 
 fn take_storage<H: VotingHandlers>(
     leader: Meaning,
-    epoch: Epoch,
+    ballot: Ballot,
     step: &mut Step<'_>,
 ) -> Result<(), String> {
     let mut storage = None;
-    run_handler(|| storage = H::first_storage(Name::of(leader), epoch))?;
+    run_handler(|| storage = H::first_storage(Name::of(leader), First::in_proof(ballot)))?;
     let storage = storage.ok_or("first_storage gives some runs a first leader, and others none")?;
 
     step.write_disk(DISK, storage)?;
-    write_standing(Standing::Ordinary, step)
+    let waiting = datum(&mut step.shared.patterns, Appointment::Waiting(ballot))?;
+    step.write(STANDING, waiting);
+    Ok(())
 }
 
 /// Counts a process that has agreed to the appointment of this one.
-fn count(epoch: Epoch, register: u8, party: Party, step: &mut Step<'_>) -> Result<(), String> {
+fn count(ballot: Ballot, register: u8, party: Party, step: &mut Step<'_>) -> Result<(), String> {
     dialogue::ask(Question::Add(register, party));
     if dialogue::truth(dialogue::ask(Question::HasAtLeast(register, Threshold::majority()))) {
         step.write(MEMORY, Datum { pattern: step.shared.nothing, ..Datum::default() });
         write_standing(Standing::Special, step)?;
+        let success = datum(&mut step.shared.patterns, Appointment::Success(ballot))?;
+        step.effects.sends.push((Audience::Others, success));
         return set_timer(step);
     }
 
-    let mut memory = datum(&mut step.shared.patterns, Appointment::Counting(epoch))?;
+    let mut memory = datum(&mut step.shared.patterns, Appointment::Counting(ballot))?;
     memory.voters.push(register);
     step.write(MEMORY, memory);
     Ok(())

@@ -1,4 +1,4 @@
-//! A log of entries with terms, as Raft has it, and its indices.
+//! A log of entries with terms, as Raft has it.
 
 use alloc::format;
 use alloc::string::String;
@@ -6,47 +6,27 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use quorate_kernel::engine::epoch_of;
-use quorate_kernel::{Data, Epoch, Notation, Process, ProcessSet, Stable, Term, Value};
+use quorate_kernel::{Data, Epoch, Notation, Process, ProcessSet, Term, Value};
 use quorate_problems::{EntrySummary, LogOutput, LogPosition, Membership};
 
-use super::dialogue;
+use super::commands::Submission;
+use super::dialogue::{self, Followed};
+use super::index::Index;
 use super::machine::{Answer, Handle, LogQuestion, Question};
 use super::opaque::{Content, Opaque};
 use super::patterns::{ballot_of, number_of};
+use super::replica::{Replica, Sequence};
 use super::symbols::Meaning;
 
-/// A position in a log. The first entry has the index 1, and the default is 0.
-///
-/// A handler can copy and compare indices. Of one that it has computed, a proof knows nothing, and
-/// a comparison with one that an earlier step has kept gets both answers.
-pub type Index = Opaque<u64>;
-
-/// The entries of a process. It is a field of the [stable storage](WithLog), and a handler changes
-/// it through its context.
+/// The entries of a process. It is a field of the [stable storage](super::WithLog), and a handler
+/// changes it through its context.
 pub type Log = Opaque<Vec<Entry>>;
 
 /// Some entries at the end of a log, with the term and the index of the entry before them.
 pub type Entries = Opaque<Slice>;
 
-/// A change of a log, which a record carries to [`Log::apply`].
+/// A change of a log. A record is made [`From`] it, and carries it to [`Log::apply`].
 pub type Edit = Opaque<(u64, Vec<Entry>)>;
-
-/// A copy of the stored term in a volatile state, for diagrams and for
-/// [`ballot`](super::VotingHandlers::ballot). A proof knows nothing of it, which saves it the
-/// orders of one more term.
-pub type ShownTerm = Opaque<Epoch>;
-
-/// A flag that only diagrams show. A proof knows nothing of it, and so has half the states.
-pub type ShownFlag = Opaque<bool>;
-
-/// Stable storage that has a [`Log`].
-pub trait WithLog: Stable {
-    /// Returns the log.
-    fn log(&self) -> &Log;
-
-    /// Returns the record that [applies](Log::apply) an edit to the log.
-    fn record_of(edit: Edit) -> Self::Record;
-}
 
 /// The content of a log entry.
 #[derive(Clone, Data)]
@@ -119,7 +99,7 @@ impl Entry {
     }
 
     /// Returns the output that reports this entry as applied in `slot`.
-    pub(super) fn to_output(&self, slot: u64) -> LogOutput {
+    fn to_output(&self, slot: u64) -> LogOutput {
         match &self.item {
             Payload::Noop => LogOutput::Noop { slot },
             Payload::Command(client, number, value) => LogOutput::Command {
@@ -137,51 +117,11 @@ impl Entry {
     }
 }
 
-impl Content for u64 {
-    const NOUN: &'static str = "an index";
-
-    fn meaning(&self) -> Option<Meaning> {
-        let zero = || dialogue::handle(LogQuestion::Length(dialogue::handle(LogQuestion::Empty)));
-        Some(if *self == 0 { Meaning::Handle(zero()) } else { Meaning::Unknown })
-    }
-
-    fn is_below(low: &Index, high: &Index) -> bool {
-        // The prover can then run the step once for all classes of that index.
-        if low.unread().is_some() || high.unread().is_some() {
-            return dialogue::either();
-        }
-
-        let (Some(low), Some(high)) = (low.known_handle(), high.known_handle()) else {
-            return dialogue::either();
-        };
-
-        let question = |low, high| Question::Log(LogQuestion::IsBelow(low, high));
-        let is_above = dialogue::truth(dialogue::known_fact(&question(high, low)));
-        low != high && !is_above && dialogue::truth(dialogue::fact(question(low, high)))
-    }
-}
-
 impl Content for Vec<Entry> {
     const NOUN: &'static str = "a log";
 
     fn meaning(&self) -> Option<Meaning> {
         self.is_empty().then(|| Meaning::Handle(dialogue::handle(LogQuestion::Empty)))
-    }
-}
-
-impl Content for Epoch {
-    const NOUN: &'static str = "a shown term";
-
-    fn meaning(&self) -> Option<Meaning> {
-        Some(Meaning::Unknown)
-    }
-}
-
-impl Content for bool {
-    const NOUN: &'static str = "a shown flag";
-
-    fn meaning(&self) -> Option<Meaning> {
-        Some(Meaning::Unknown)
     }
 }
 
@@ -202,7 +142,7 @@ impl Content for (u64, Vec<Entry>) {
 }
 
 impl<T: Content> Opaque<T> {
-    fn known_handle(&self) -> Option<Handle> {
+    pub(super) fn known_handle(&self) -> Option<Handle> {
         match self.meaning() {
             Meaning::Handle(handle) | Meaning::Counted(handle) => Some(handle),
             _ => None,
@@ -212,18 +152,9 @@ impl<T: Content> Opaque<T> {
     /// Returns the handle of an index, a log or some entries. A step without the latter two has
     /// been refused.
     pub(super) fn handle(&self) -> Handle {
+        dialogue::require(Followed::Chains, T::NOUN);
         let any = || dialogue::number(dialogue::ask(Question::Log(LogQuestion::AnyIndex)), 0) as u8;
         self.known_handle().unwrap_or_else(any)
-    }
-}
-
-impl Index {
-    /// Returns the index before this one, or 0 if this is 0.
-    pub fn previous(self) -> Self {
-        if dialogue::is_in_proof() {
-            return Self::of(Meaning::Unknown);
-        }
-        self.real.saturating_sub(1).into()
     }
 }
 
@@ -333,11 +264,6 @@ impl Log {
         dialogue::handle(LogQuestion::Prefix(self.handle(), end.handle()))
     }
 
-    /// Returns the position of a real entry. Beyond the log, it is the position before the first.
-    pub(super) fn position(&self, index: Index) -> LogPosition {
-        self.term_at(index).map(|term| LogPosition::new(index.real, term)).unwrap_or_default()
-    }
-
     /// Returns the edit that appends an entry.
     pub(super) fn appending(&self, term: Epoch, item: Payload) -> Edit {
         if !dialogue::is_in_proof() {
@@ -382,5 +308,41 @@ impl Log {
             return Fit::Known;
         }
         Fit::New((previous_index + same as u64, entries[same..].to_vec()).into())
+    }
+}
+
+impl Replica for Log {
+    const FOLLOWED: Followed = Followed::Chains;
+    const REQUIREMENT_COUNT: usize = 3;
+
+    fn chain(&self) -> Option<&Log> {
+        Some(self)
+    }
+
+    fn summaries(&self) -> Vec<EntrySummary> {
+        self.real.iter().map(Entry::summary).collect()
+    }
+
+    fn has(&self, command: Submission, through: u64) -> bool {
+        self.real.iter().zip(1..=through).any(|(entry, _)| match entry.item {
+            Payload::Command(client, number, _) => {
+                (client, number) == (command.client, command.number)
+            }
+            Payload::Noop | Payload::Members(_) => false,
+        })
+    }
+}
+
+impl Sequence for Log {
+    fn end(&self) -> Index {
+        self.last_index()
+    }
+
+    fn position(&self, index: Index) -> LogPosition {
+        self.term_at(index).map(|term| LogPosition::new(index.real, term)).unwrap_or_default()
+    }
+
+    fn output(&self, slot: u64) -> LogOutput {
+        self.real[slot as usize - 1].to_output(slot)
     }
 }

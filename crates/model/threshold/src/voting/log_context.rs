@@ -4,16 +4,19 @@
 
 use alloc::vec::Vec;
 
-use quorate_kernel::{Data, Epoch, Group};
+use quorate_kernel::{Ballot, Data, Epoch};
 use quorate_problems::{LogOutput, ReplicatedLog};
 
 use super::commands::{Command, Commands};
-use super::context::{LogEffect, VotingContext, VotingHandlers};
-use super::dialogue;
-use super::log::{Edit, Entries, Entry, Fit, Index, Log, Payload, WithLog};
-use super::machine::{Audience, Commit, Party, Question};
-use super::names::{Indices, Name, Votes};
+use super::context::{LogEffect, RecordOf, VotingContext, VotingHandlers};
+use super::dialogue::{self, Followed};
+use super::index::Index;
+use super::log::{Edit, Entries, Entry, Fit, Log, Payload};
+use super::machine::{Applied, Audience, Commit, Question};
+use super::marked_slot::{self, Held};
+use super::names::{Indices, Name};
 use super::patterns::number_of;
+use super::replica::{Replica, Sequence, WithLog};
 use super::symbols::Meaning;
 use crate::formula::Threshold;
 
@@ -21,29 +24,8 @@ impl<H> VotingContext<'_, H>
 where
     H: VotingHandlers<Problem = ReplicatedLog, Stable: WithLog>,
 {
-    /// Returns the name of this process.
-    pub fn me(&self) -> Name {
-        self.host.name(Party::Itself)
-    }
-
-    /// Returns the name of the sender of the message that is being handled.
-    ///
-    /// # Panics
-    /// Outside of [`on_message`](VotingHandlers::on_message).
-    pub fn sender(&self) -> Name {
-        assert!(self.has_sender, "only on_message has a sender");
-        self.host.name(Party::Sender)
-    }
-
-    /// Returns the real group. A proof refuses a step that calls this, except within a figure.
-    #[track_caller]
-    pub fn real_group(&self) -> Group {
-        dialogue::refuse_caller("needs n and f");
-        self.host.group()
-    }
-
     /// Sends each other process the message that is made for its name, if there is one. A proof
-    /// refuses a step in which `message` compares names or indices.
+    /// refuses a step in which `message` compares names, or indices of a [`Log`].
     ///
     /// That function gets the state and one further argument. It is no closure, because one could
     /// count its calls, and so learn n.
@@ -55,7 +37,8 @@ where
     ) {
         if dialogue::is_in_proof() {
             let any = Name::of(Meaning::Unknown);
-            if let Some(message) = dialogue::in_loop(|| message(state, argument, any, self)) {
+            let messages = dialogue::in_loop(|| message(state, argument, any, self));
+            for message in messages.into_iter().flatten() {
                 self.host.send(Audience::Others, message);
             }
             return;
@@ -77,8 +60,10 @@ where
     /// Does the same with a message for each command.
     pub fn handle_each(&mut self, commands: Commands, message: fn(Command) -> H::Message) {
         if dialogue::is_in_proof() {
-            let message = dialogue::in_loop(|| message(Command::of(Meaning::Unknown)));
-            return self.host.handle_next(message);
+            for message in dialogue::in_loop(|| message(Command::of(Meaning::Unknown))) {
+                self.host.handle_next(message);
+            }
+            return;
         }
 
         for command in commands.real {
@@ -94,46 +79,34 @@ where
         message: fn(&Self, Command) -> H::Message,
     ) {
         if dialogue::is_in_proof() {
-            self.reply(dialogue::in_loop(|| message(self, Command::of(Meaning::Unknown))));
+            for message in dialogue::in_loop(|| message(self, Command::of(Meaning::Unknown))) {
+                self.reply(message);
+            }
         } else if let Some(command) = commands.first() {
             self.reply(message(self, command));
         }
     }
 
-    /// Returns true if a set has at least so many processes.
-    pub fn has_reached(&self, votes: &mut Votes, threshold: &Threshold) -> bool {
-        if dialogue::is_in_proof() {
-            let question = Question::HasAtLeast(votes.register(), threshold.clone());
-            return dialogue::truth(dialogue::ask(question));
-        }
-        votes.real.len() >= threshold.in_group(self.host.group())
-    }
-
-    /// Returns the highest index of this log that so many processes have reached. This process
-    /// counts with its whole log, and each other one with its index in the table.
-    pub fn reached_by(&self, table: &mut Indices, threshold: &Threshold) -> Index {
-        let last_index = self.log().last_index();
-        if dialogue::is_in_proof() {
-            table.set(self.me(), last_index);
-            let index = dialogue::ask(Question::Replicated(table.register(), threshold.clone()));
-            return Index::of(Meaning::Counted(dialogue::number(index, 0) as u8));
-        }
-
-        let me = self.me().real;
-        let others = || table.real.iter().filter(|(process, _)| **process != me);
-        let needed = threshold.in_group(self.host.group());
-        let is_reached =
-            |index: &u64| 1 + others().filter(|(_, at)| *at >= index).count() >= needed;
-        let candidates =
-            others().map(|(_, index)| last_index.real.min(*index)).chain([last_index.real]);
-        candidates.filter(is_reached).max().unwrap_or(0).into()
-    }
-
     /// Returns the log of this process.
-    pub fn log(&self) -> &Log {
+    pub fn log(&self) -> &<H::Stable as WithLog>::Log {
         self.stable().log()
     }
 
+    /// Notes that the step may apply what is held in the marked slot. That is decisive in `ballot`
+    /// if the step has found a quorum to have that slot.
+    pub(super) fn note_applied(&mut self, held: Held, ballot: Ballot) {
+        let Held::Entry { is_marked } = held else { return };
+        let has_quorum = dialogue::with(|dialogue| dialogue.has_found_copies);
+        let counted_in = Some(number_of(ballot)).filter(|number| has_quorum && *number != 0);
+        self.host.note(LogEffect::Applied(Applied { is_marked, counted_in }));
+    }
+}
+
+impl<H> VotingContext<'_, H>
+where
+    H: VotingHandlers<Problem = ReplicatedLog, Stable: WithLog<Log = Log>>,
+    RecordOf<H>: From<Edit>,
+{
     /// Stores a command at the end of the log, or a no-op if there is none.
     pub fn append(&mut self, term: Epoch, command: Option<Command>) {
         let edit = self.log().appending(term, command.map_or(Payload::Noop, Command::payload));
@@ -167,7 +140,7 @@ where
         }
 
         let meaning = edit.symbol.map(|symbol| symbol.meaning);
-        self.host.persist(H::Stable::record_of(edit));
+        self.host.persist(edit.into());
         let stored = self.log().symbol.map(|symbol| symbol.meaning);
         if let Some(Meaning::Edit(_, after)) = meaning
             && stored != Some(Meaning::Handle(after))
@@ -175,12 +148,44 @@ where
             dialogue::refuse("the record of an edit does not apply it to the log".into());
         }
     }
+}
+
+impl<H> VotingContext<'_, H>
+where
+    H: VotingHandlers<Problem = ReplicatedLog, Stable: WithLog<Log: Sequence>>,
+{
+    /// Returns the highest index of this log that so many processes have reached. This process
+    /// counts with its whole log, and each other one with its index in the table.
+    pub fn reached_by(&self, table: &mut Indices, threshold: &Threshold) -> Index {
+        let last_index = self.log().end();
+        if dialogue::follows(Followed::Slot) {
+            if !last_index.span().reaches_marked() {
+                return last_index;
+            }
+            table.set(self.me(), last_index);
+            return marked_slot::index_of_quorum(table.register(), threshold);
+        }
+        if dialogue::is_in_proof() {
+            table.set(self.me(), last_index);
+            let index = dialogue::ask(Question::Replicated(table.register(), threshold.clone()));
+            return Index::of(Meaning::Counted(dialogue::number(index, 0) as u8));
+        }
+
+        let me = self.me().real;
+        let others = || table.real.iter().filter(|(process, _)| **process != me);
+        let needed = threshold.in_group(self.host.group());
+        let is_reached =
+            |index: &u64| 1 + others().filter(|(_, at)| *at >= index).count() >= needed;
+        let candidates =
+            others().map(|(_, index)| last_index.real.min(*index)).chain([last_index.real]);
+        candidates.filter(is_reached).max().unwrap_or(0).into()
+    }
 
     /// Reports that this process has become the leader of a term.
     pub fn lead(&mut self, term: Epoch) {
         if dialogue::is_in_proof() {
-            let lead = LogEffect::Lead(number_of(term.into()), self.log().handle());
-            return self.host.note(lead);
+            let chain = self.log().chain().map(Log::handle);
+            return self.host.note(LogEffect::Lead(number_of(term.into()), chain));
         }
         self.host.report(LogOutput::leads(term));
     }
@@ -199,16 +204,23 @@ where
             return self.note_commit(None, through);
         }
 
-        let last = through.min(self.log().last_index()).real;
+        let last = through.min(self.log().end()).real;
         for before in after.real..last {
-            let output = self.log().real[before as usize].to_output(before + 1);
+            let output = self.log().output(before + 1);
             self.host.report(output);
         }
     }
 
     fn note_commit(&mut self, term: Option<Epoch>, through: Index) {
+        let Some(log) = self.log().chain() else {
+            if through.span().may_reach_marked() {
+                self.note_applied(self.log().held(), term.unwrap_or_default().into());
+            }
+            return;
+        };
+
         let commit = Commit {
-            chain: self.log().prefix(through),
+            chain: log.prefix(through),
             is_decisive: matches!(through.meaning(), Meaning::Counted(_)),
             term: term.map(|term| number_of(term.into())),
         };

@@ -32,6 +32,12 @@ pub trait Machine {
         false
     }
 
+    /// Returns true if those handlers follow only the marked slot of their log, and so make
+    /// [`Applied`] entries in the place of commits. Only the texts of a proof depend on it.
+    fn has_marked_slot(&self) -> bool {
+        false
+    }
+
     /// Returns those requirements of the protocol's own that the proof understands.
     fn own_requirements(&self) -> Vec<OwnRequirement> {
         Vec::new()
@@ -95,7 +101,7 @@ pub type Handle = u8;
 pub type Few<T> = smallvec::SmallVec<[T; 4]>;
 
 /// A message, or the content of a variable.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[derive(PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 pub struct Datum {
     /// All of the datum but the following.
     pub pattern: Pattern,
@@ -107,6 +113,20 @@ pub struct Datum {
     pub voters: Few<u8>,
     /// Its chains and indices. An entry of a dict by sender has none.
     pub logs: Few<Handle>,
+}
+
+/// The derived form copies each list item by item, which takes a tenth of the time of a proof.
+impl Clone for Datum {
+    #[inline]
+    fn clone(&self) -> Self {
+        Self {
+            pattern: self.pattern,
+            ballots: Few::from_slice(&self.ballots),
+            names: Few::from_slice(&self.names),
+            voters: Few::from_slice(&self.voters),
+            logs: Few::from_slice(&self.logs),
+        }
+    }
 }
 
 /// A variable of a process.
@@ -168,6 +188,11 @@ pub enum Question {
     IsMarked(u64),
     /// Asks for the `Truth` of whether a process is the owner.
     IsOwner(Party),
+    /// Asks for the `Number` 0, 1 or 2 if this ballot is below the marked one, is that, or is above.
+    Place(u64),
+    /// Asks what [`Question::IsMarked`] does, of an epoch that has one leader by an order that no
+    /// handler can choose. The owner is then the leader of the marked ballot.
+    IsLedByOwner(u64),
     /// Asks for any `Number` below this one.
     Choice(u32),
     /// Asks for the `Number` of an unused register, which has no voters.
@@ -192,6 +217,9 @@ pub enum Question {
     /// Asks for the `Number` of the handle of an index, which at least so many processes have
     /// reached in the [table](LogQuestion::SetIndex) of a register, unless it is 0.
     Replicated(u8, Threshold),
+    /// Asks for the `Truth` of whether a step finds so many voters in a register, each of which has
+    /// the marked slot. Both answers are always possible.
+    HasCopies(u8, Threshold),
 }
 
 /// A question about chains and indices. The answer is the `Number` of a new [`Handle`], unless the
@@ -292,6 +320,19 @@ pub struct Effects {
     /// For [`Claim::CompleteLeaders`], the log with which it leads, and its log after each record.
     #[serde(default)]
     pub logs: Vec<Handle>,
+    /// The entries that it may apply in the marked slot.
+    #[serde(default)]
+    pub applied: Vec<Applied>,
+}
+
+/// An entry that a step takes for chosen in the marked slot.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Applied {
+    /// Whether it is the marked entry.
+    pub is_marked: bool,
+    /// A ballot other than the default, if the step has found a quorum by [`Question::HasCopies`].
+    /// A wrong one only costs the proof, but it must depend on no mark other than the slot.
+    pub counted_in: Option<u64>,
 }
 
 /// A chain that a step takes for committed.

@@ -6,33 +6,51 @@
 //! [`Composition`](quorate_kernel::Composition) of several of those, such as a proposer and an
 //! acceptor: see [`VotingPart`].
 //!
-//! The handlers of a replicated log keep a [`Log`] in their stable storage. They have a [`Name`]
-//! for a process, an [`Index`] for a position, and the other forms of [`Opaque`].
+//! A handler has a [`Name`] for a process, an [`Index`] for a position, and the other forms of
+//! [`Opaque`]. Those of a replicated log keep one of three things in their stable storage: a
+//! [`Log`] as in Raft, a [`History`] as in Zab, or [`SlotVotes`] as in Multi-Paxos.
 
 mod commands;
 mod context;
 mod dialogue;
+mod first_ballot;
 mod first_leader;
+mod history;
+mod index;
 mod log;
 mod log_context;
 pub mod machine;
+mod marked_slot;
+mod name_context;
 mod names;
 mod opaque;
 mod patterns;
 mod problem;
 mod protocol;
 mod recorder;
+mod replica;
+mod reports;
 mod roles;
+mod slot_context;
+mod slots;
 mod step;
 mod symbols;
+mod timers;
 
 pub use self::commands::{Command, Commands, Outbox, Submission};
 pub use self::context::{Voters, VotingContext, VotingHandlers};
-pub use self::log::{
-    Edit, Entries, Entry, Index, Log, Payload, ShownFlag, ShownTerm, Slice, WithLog,
-};
-pub use self::names::{Indices, Name, Votes};
-pub use self::opaque::Opaque;
+pub use self::first_ballot::First;
+pub use self::history::{Change, History, Transaction, TransactionData};
+pub use self::index::Index;
+pub use self::log::{Edit, Entries, Entry, Log, Payload, Slice};
+pub use self::names::{Answers, Indices, Name, Votes};
+pub use self::opaque::{Opaque, Shown, ShownFlag, ShownTerm};
 pub use self::problem::VotingProblem;
 pub use self::protocol::{NoVoters, Voting, VotingConfig, VotingPart};
+pub use self::replica::WithLog;
+pub use self::reports::Reports;
 pub use self::roles::{Anonymous, AnonymousCode, Catch};
+pub use self::slots::{
+    Acceptors, Chosen, Proposal, Proposals, ProposalsData, ProposedCommand, ReportedVotes,
+    SlotVotes,
+};

@@ -1,11 +1,11 @@
-//! The names of processes, and what a process with a log keeps for each of them.
+//! The names of processes, and what a process keeps for each of them.
 
 use alloc::collections::BTreeMap;
 
 use quorate_kernel::{Process, ProcessSet};
 
-use super::dialogue;
-use super::log::Index;
+use super::dialogue::{self, Followed};
+use super::index::Index;
 use super::machine::{LogQuestion, Party, Question};
 use super::opaque::{Content, Opaque};
 use super::symbols::Meaning;
@@ -20,6 +20,10 @@ pub type Votes = Opaque<ProcessSet>;
 /// An index for each other process, such as Raft's matchIndex. It is a field of a volatile state,
 /// and each index is 0 at first.
 pub type Indices = Opaque<BTreeMap<Process, u64>>;
+
+/// The first answer of each process, yes or no. It is a field of a volatile state. A handler can
+/// ask its context whether a quorum [has agreed](super::VotingContext::have_agreed).
+pub type Answers = Opaque<BTreeMap<Process, bool>>;
 
 impl Content for Process {
     const NOUN: &'static str = "the name of a process";
@@ -57,8 +61,17 @@ impl Content for BTreeMap<Process, u64> {
     }
 }
 
+/// The register has those who have said yes.
+impl Content for BTreeMap<Process, bool> {
+    const NOUN: &'static str = "a table of answers";
+
+    fn meaning(&self) -> Option<Meaning> {
+        self.is_empty().then(|| Meaning::Register(dialogue::new_register()))
+    }
+}
+
 impl Name {
-    fn party(&self) -> Option<Party> {
+    pub(super) fn party(&self) -> Option<Party> {
         match self.meaning() {
             Meaning::Itself => Some(Party::Itself),
             Meaning::Sender => Some(Party::Sender),
@@ -66,7 +79,7 @@ impl Name {
         }
     }
 
-    fn is_owner(&self) -> Option<bool> {
+    pub(super) fn is_owner(&self) -> Option<bool> {
         match self.meaning() {
             Meaning::Stored(is_owner) => Some(is_owner),
             _ => self.party().map(dialogue::is_owner),
@@ -75,7 +88,7 @@ impl Name {
 
     /// Returns which process of the step is counted.
     #[track_caller]
-    fn counted(&self) -> Party {
+    pub(super) fn counted(&self) -> Party {
         let Some(party) = self.party() else {
             dialogue::refuse_caller("counts a stored name; count only cx.me() and cx.sender()");
             return Party::Itself;
@@ -88,8 +101,11 @@ impl<T: Content> Opaque<T> {
     /// Returns the register of a set or a table. An empty one gets it here.
     pub(super) fn register(&mut self) -> u8 {
         let meaning = self.meaning();
-        *self = Self::of(meaning);
-        if let Meaning::Register(register) = meaning { register } else { 0 }
+        self.symbol = Self::of(meaning).symbol;
+        match meaning {
+            Meaning::Register(register) | Meaning::Reports(register, _) => register,
+            _ => 0,
+        }
     }
 }
 
@@ -105,7 +121,40 @@ impl Votes {
     }
 }
 
+impl Answers {
+    /// Adds the answer of this process or of the sender, unless it has answered before.
+    #[track_caller]
+    pub fn add(&mut self, process: Name, agrees: bool) {
+        if !dialogue::is_in_proof() {
+            self.real.entry(process.real).or_insert(agrees);
+            return;
+        }
+
+        // A proof does not know who has said no.
+        let party = process.counted();
+        if agrees && dialogue::either() {
+            dialogue::ask(Question::Add(self.register(), party));
+        }
+    }
+}
+
 impl Indices {
+    /// Returns true if the index of a process has been set. A proof covers both answers.
+    pub fn has(&self, process: Name) -> bool {
+        if dialogue::is_in_proof() {
+            return dialogue::either();
+        }
+        self.real.contains_key(&process.real)
+    }
+
+    /// Sets the index of the sender of the message, unless it has a higher one.
+    #[track_caller]
+    pub fn raise(&mut self, process: Name, index: Index) {
+        // A proof keeps who has ever had an index, and so needs no comparison.
+        let index = if dialogue::is_in_proof() { index } else { index.max(self.get(process)) };
+        self.set(process, index);
+    }
+
     /// Returns the index of a process. A proof knows nothing of it.
     pub fn get(&self, process: Name) -> Index {
         if dialogue::is_in_proof() {
@@ -117,12 +166,16 @@ impl Indices {
     /// Sets the index of the sender of the message.
     #[track_caller]
     pub fn set(&mut self, process: Name, index: Index) {
-        if dialogue::is_in_proof() {
-            let question =
-                LogQuestion::SetIndex(self.register(), process.counted(), index.handle());
-            dialogue::ask(Question::Log(question));
-        } else {
+        if !dialogue::is_in_proof() {
             self.real.insert(process.real, index.real);
+            return;
+        }
+
+        let (register, party) = (self.register(), process.counted());
+        if !dialogue::follows(Followed::Slot) {
+            dialogue::ask(Question::Log(LogQuestion::SetIndex(register, party, index.handle())));
+        } else if index.span().reaches_marked() {
+            dialogue::ask(Question::Add(register, party));
         }
     }
 }

@@ -6,11 +6,12 @@ use core::fmt::{self, Debug, Display};
 use core::hash::{Hash, Hasher};
 
 use quorate_kernel::{
-    Bits, Coded, Data, DataType, DecodeError, Domain, Form, Reader, Reflect, Renamed, Renaming,
-    Term, Writer,
+    Bits, Coded, Data, DataType, DecodeError, Domain, Epoch, Form, Reader, Reflect, Renamed,
+    Renaming, Term, Writer,
 };
 
 use super::dialogue::{self, Running};
+use super::marked_slot::Place;
 use super::symbols::{self, Meaning, Symbol};
 
 /// A field of a state, a message or a record that a proof for all sizes replaces by its class.
@@ -21,7 +22,8 @@ use super::symbols::{self, Meaning, Symbol};
 /// encode it, but the proof then refuses that step.
 #[derive(Default)]
 pub struct Opaque<T> {
-    /// It is the default if there is a symbol.
+    /// If there is a symbol, it is the default, or else [the part](Content::KEEPS_PART) that the
+    /// proof follows.
     pub(super) real: T,
     /// Only a proof has symbols.
     pub(super) symbol: Option<Symbol>,
@@ -32,6 +34,9 @@ pub trait Content: Data + Ord + Default + Bits + Coded + Reflect {
     /// What a message to the user calls it.
     const NOUN: &'static str;
 
+    /// Whether a datum with a symbol may have one real entry, which the proof follows.
+    const KEEPS_PART: bool = false;
+
     /// Returns what the real data means to the prover, or `None` if it may not be in a proof.
     fn meaning(&self) -> Option<Meaning>;
 
@@ -40,12 +45,42 @@ pub trait Content: Data + Ord + Default + Bits + Coded + Reflect {
         !Self::is_below(left, right) && !Self::is_below(right, left)
     }
 
+    /// Returns the `min` or the `max` of two data in a proof, if that needs no comparison. `pick`
+    /// is that function.
+    fn extreme(_: [&Opaque<Self>; 2], _pick: fn(Place, Place) -> Place) -> Option<Opaque<Self>> {
+        None
+    }
+
     /// Returns whether one datum is below another in a proof.
     fn is_below(_: &Opaque<Self>, _: &Opaque<Self>) -> bool {
         dialogue::refuse(format!("a handler compares {}", Self::NOUN));
         false
     }
 }
+
+/// Data that only real runs have, such as a failure detector that a setting switches off. A proof
+/// knows nothing of an [`Opaque`] with such data.
+pub trait Shown: Data + Ord + Default + Bits + Coded + Reflect {}
+
+impl<T: Shown> Content for T {
+    const NOUN: &'static str = "data that is only shown";
+
+    fn meaning(&self) -> Option<Meaning> {
+        Some(Meaning::Unknown)
+    }
+}
+
+impl Shown for Epoch {}
+
+impl Shown for bool {}
+
+/// A copy of the stored term in a volatile state, for diagrams and for
+/// [`ballot`](super::VotingHandlers::ballot). A proof knows nothing of it, which saves it the
+/// orders of one more term.
+pub type ShownTerm = Opaque<Epoch>;
+
+/// A flag that only diagrams show. A proof knows nothing of it, and so has half the states.
+pub type ShownFlag = Opaque<bool>;
 
 impl<T: Content> Opaque<T> {
     /// Returns the real data. A proof refuses a step that calls this, except within a figure.
@@ -67,13 +102,11 @@ impl<T: Content> Opaque<T> {
     }
 
     pub(super) fn of(meaning: Meaning) -> Self {
-        dialogue::require_log();
         Self { real: T::default(), symbol: Some(Symbol { position: 0, meaning }) }
     }
 
     /// Returns what the datum means to the prover.
     pub(super) fn meaning(&self) -> Meaning {
-        dialogue::require_log();
         match self.symbol.map(|symbol| symbol.meaning).or_else(|| self.real.meaning()) {
             Some(Meaning::Unread(variable)) => Meaning::Handle(symbols::read(variable)),
             Some(meaning) => meaning,
@@ -93,26 +126,25 @@ impl<T: Content> Opaque<T> {
     }
 
     /// Does what the current pass over the symbols of a datum does with this part.
-    fn visit(&mut self) {
+    fn visit(&mut self, by: &Renaming) {
         if symbols::is_loading() {
-            return self.symbol.iter_mut().for_each(symbols::load_next);
+            self.symbol.iter_mut().for_each(symbols::load_next);
+        } else {
+            let kept = self.unread().filter(|variable| symbols::is_next_slot(*variable));
+            let meaning = kept.map_or_else(|| self.meaning(), Meaning::Unread);
+            if self.symbol.is_none() {
+                self.real = T::default();
+            }
+            self.symbol = Some(symbols::extract_next(meaning));
         }
 
-        let kept = self.unread().filter(|variable| symbols::is_next_slot(*variable));
-        let symbol = symbols::extract_next(kept.map_or_else(|| self.meaning(), Meaning::Unread));
-        *self = Self { real: T::default(), symbol: Some(symbol) };
+        if T::KEEPS_PART {
+            self.real.rename(by);
+        }
     }
 
-    /// Returns true if a proof knows nothing of the datum, and so nothing of its order.
-    fn is_unknown(&self) -> bool {
-        dialogue::is_in_proof()
-            && self.symbol.is_some_and(|symbol| symbol.meaning == Meaning::Unknown)
-    }
-
-    /// Returns the result of `min` or `max` if a proof knows nothing of one operand. An unknown
-    /// datum stands for any, and so for the other operand too.
-    fn unknown_result(&self, other: &Self) -> Option<Self> {
-        (self.is_unknown() || other.is_unknown()).then(|| Self::of(Meaning::Unknown))
+    fn has_part(&self) -> bool {
+        T::KEEPS_PART && self.real != T::default()
     }
 
     /// Refuses a use of the real data through a trait, in which the line is not the handler's.
@@ -134,7 +166,9 @@ impl<T: Content> Clone for Opaque<T> {
     #[inline]
     fn clone(&self) -> Self {
         // A register stands for one set, so a copy would change with its original.
-        if matches!(self.symbol, Some(Symbol { meaning: Meaning::Register(_), .. })) {
+        if let Some(Symbol { meaning: Meaning::Register(_) | Meaning::Reports(..), .. }) =
+            self.symbol
+        {
             Self::reveal("copies");
         }
         Self { real: self.real.clone(), symbol: self.symbol }
@@ -201,16 +235,20 @@ impl<T: Content> Ord for Opaque<T> {
 
     #[inline]
     fn max(self, other: Self) -> Self {
-        if let Some(unknown) = self.unknown_result(&other) {
-            return unknown;
+        if dialogue::is_in_proof()
+            && let Some(result) = T::extreme([&self, &other], Place::max)
+        {
+            return result;
         }
         if other < self { self } else { other }
     }
 
     #[inline]
     fn min(self, other: Self) -> Self {
-        if let Some(unknown) = self.unknown_result(&other) {
-            return unknown;
+        if dialogue::is_in_proof()
+            && let Some(result) = T::extreme([&self, &other], Place::min)
+        {
+            return result;
         }
         if other < self { other } else { self }
     }
@@ -220,8 +258,9 @@ impl<T: Content> Hash for Opaque<T> {
     #[inline]
     fn hash<H: Hasher>(&self, state: &mut H) {
         Self::reveal("hashes");
-        if self.symbol.is_some() {
+        if let Some(symbol) = self.symbol {
             symbols::count();
+            symbol.hash(state);
         }
         self.real.hash(state);
     }
@@ -231,6 +270,7 @@ impl<T: Content> Debug for Opaque<T> {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         Self::reveal("prints");
         match self.symbol {
+            Some(symbol) if self.has_part() => write!(out, "{} {:?}", symbol.text(), self.real),
             Some(symbol) => out.write_str(&symbol.text()),
             None => Debug::fmt(&self.real, out),
         }
@@ -247,6 +287,9 @@ impl<T: Content> Reflect for Opaque<T> {
     fn to_term(&self, form: Form) -> Term {
         Self::reveal("prints");
         match self.symbol {
+            Some(symbol) if self.has_part() => {
+                Term::phrase("{} {}", &[&Term::words(symbol.text()), &self.real])
+            }
             Some(symbol) => Term::words(symbol.text()),
             None => self.real.to_term(form),
         }
@@ -263,7 +306,7 @@ impl<T: Content> Renamed for Opaque<T> {
         match dialogue::running() {
             Running::Engine => self.real.rename(by),
             Running::Handler => Self::reveal("renames"),
-            Running::Visit => self.visit(),
+            Running::Visit => self.visit(by),
         }
     }
 }

@@ -6,11 +6,13 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 use core::any::Any;
+use core::hash::BuildHasher;
 
 use quorate_kernel::engine::{
     ballot_key, ballot_with_key, ballots_in, has_other_ballots, renumbering,
 };
 use quorate_kernel::{Ballot, Data, Reflect, Renamed, Renaming, Term};
+use rustc_hash::FxBuildHasher;
 
 use super::machine::{Datum, Few, Pattern};
 use super::symbols::{self, Parts};
@@ -42,21 +44,18 @@ fn from_ranks(numbers: impl IntoIterator<Item = u64>) -> Renaming {
 type Describe = Box<dyn Fn(&Datum) -> String>;
 
 /// Gives the ballots and the opaque parts of a datum to the data of its pattern.
-fn load(data: &mut impl Renamed, datum: &Datum, has_symbols: bool) {
-    if has_symbols {
-        symbols::load(data, datum);
+fn load(data: &mut impl Renamed, datum: &Datum) {
+    symbols::load(data, datum);
+    if !datum.ballots.iter().copied().eq(1..=datum.ballots.len() as u64) {
+        data.rename(&from_ranks(datum.ballots.iter().copied()));
     }
-    data.rename(&from_ranks(datum.ballots.iter().copied()));
 }
 
 /// The data that have a pattern, with their ballots numbered from 1.
 #[derive(Default)]
 pub(super) struct Patterns {
     all: Vec<(Box<dyn Any>, Describe)>,
-    /// Data of different types, or with a handwritten `Reflect`, may have the same term.
-    by_term: BTreeMap<Term, Vec<Pattern>>,
-    /// Whether the data may have opaque parts, as those of a protocol with a log do.
-    pub(super) has_symbols: bool,
+    by_hash: BTreeMap<u64, Vec<Pattern>>,
 }
 
 impl Patterns {
@@ -79,43 +78,44 @@ impl Patterns {
         text: fn(&T) -> String,
         first_slot: Option<u8>,
     ) -> Result<Parts, String> {
-        let mut parts = Parts::default();
-        if self.has_symbols {
-            parts = symbols::extract(&mut data, first_slot)?;
-        }
-        (parts.datum.pattern, parts.datum.ballots) = self.pattern(data, text)?;
+        let mut parts = symbols::extract(&mut data, first_slot)?;
+        (parts.datum.pattern, parts.datum.ballots) = self.pattern(data, parts.count, text)?;
         Ok(parts)
     }
 
-    /// Returns the pattern and the ballots of data whose opaque parts are blank.
-    fn pattern<T: Data + Renamed + Reflect>(
+    /// Returns the pattern and the ballots of data with so many blank symbols. Its other opaque
+    /// parts must be empty.
+    pub(super) fn pattern<T: Data + Renamed + Reflect>(
         &mut self,
         mut data: T,
+        symbol_count: u16,
         text: fn(&T) -> String,
     ) -> Result<(Pattern, Few<u64>), String> {
-        let has_symbols = self.has_symbols;
         let keys = ballots_in(|by| data.rename(by));
         if has_other_ballots(&data, &keys) {
             return Err(format!(
                 "the `Renamed` of {data:?} leaves out a ballot; derive it with #[derive(Data)]"
             ));
         }
-        data.rename(&renumbering(keys.iter().copied().zip((1..).map(key_of)).collect()));
+        if !keys.iter().copied().eq((1..=keys.len() as u64).map(key_of)) {
+            data.rename(&renumbering(keys.iter().copied().zip((1..).map(key_of)).collect()));
+        }
         let ballots = keys.iter().map(|key| key >> 16).collect();
 
-        let alike = self.by_term.entry(Term::exact(&data)).or_default();
+        let alike = self.by_hash.entry(FxBuildHasher.hash_one(&data)).or_default();
         for &pattern in alike.iter() {
             if self.all[pattern as usize].0.downcast_ref() == Some(&data) {
                 return Ok((pattern, ballots));
             }
         }
 
+        symbols::check_count(&data, symbol_count)?;
         let pattern = self.all.len() as Pattern;
         alike.push(pattern);
         let original = data.clone();
         let describe = move |datum: &Datum| {
             let mut shown = original.clone();
-            load(&mut shown, datum, has_symbols);
+            load(&mut shown, datum);
             text(&shown)
         };
         self.all.push((Box::new(data), Box::new(describe)));
@@ -125,7 +125,7 @@ impl Patterns {
     /// Returns the typed data of a datum, or `None` if it has another type.
     pub(super) fn data<T: Data + Renamed>(&self, datum: &Datum) -> Option<T> {
         let mut data: T = self.all[datum.pattern as usize].0.downcast_ref::<T>()?.clone();
-        load(&mut data, datum, self.has_symbols);
+        load(&mut data, datum);
         Some(data)
     }
 
@@ -148,6 +148,7 @@ impl Patterns {
 
         let mut text = self.all[pattern as usize].1(&shown);
         for (round, ballot) in rounds.zip(ballots) {
+            text = text.replace(&format!("{:?}", Term::exact(&ballot_of(round))), ballot);
             text = text.replace(&round.to_string(), ballot);
         }
         symbols::fill_in(text, logs)

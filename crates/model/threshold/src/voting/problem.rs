@@ -6,11 +6,17 @@ use quorate_problems::{
     ReplicatedLog,
 };
 
-use super::log::{Entry, Log, WithLog};
+use super::dialogue::Followed;
+use super::log::Log;
+use super::replica::{Replica, WithLog};
 
 /// A problem of [`VotingHandlers`](super::VotingHandlers) whose stable storage is `S`: a form of
 /// consensus, or a replicated log.
 pub trait VotingProblem<S>: Problem {
+    /// What a proof follows of the log, and how many requirements on its reports it covers.
+    #[doc(hidden)]
+    const LOG: (Followed, usize) = (Followed::Nothing, 0);
+
     /// Returns the value that an input proposes, or else the input itself.
     #[doc(hidden)]
     fn proposal(input: Self::Input) -> Result<Value, Self::Input>;
@@ -27,7 +33,7 @@ pub trait VotingProblem<S>: Problem {
         None
     }
 
-    /// Returns the log, if the problem is to replicate one.
+    /// Returns the log, if a proof follows it as a chain.
     #[doc(hidden)]
     fn log(_: &S) -> Option<&Log> {
         None
@@ -61,6 +67,8 @@ macro_rules! forms_of_consensus {
 forms_of_consensus!(Consensus ConsensusByVotes);
 
 impl<S: WithLog> VotingProblem<S> for ReplicatedLog {
+    const LOG: (Followed, usize) = (S::Log::FOLLOWED, S::Log::REQUIREMENT_COUNT);
+
     fn proposal(input: LogRequest) -> Result<Value, LogRequest> {
         match input {
             LogRequest::Write(value) => Ok(value),
@@ -69,14 +77,13 @@ impl<S: WithLog> VotingProblem<S> for ReplicatedLog {
     }
 
     fn log(stable: &S) -> Option<&Log> {
-        Some(stable.log())
+        stable.log().chain()
     }
 
     fn recovery(stable: &S) -> Option<LogOutput> {
-        let log = &stable.log().real;
-        (!log.is_empty()).then(|| LogOutput::Stored {
-            after: LogPosition::default(),
-            entries: log.iter().map(Entry::summary).collect(),
-        })
+        let entries = stable.log().summaries();
+        let after = LogPosition::default();
+        (!entries.is_empty())
+            .then(|| LogOutput::Stored { after, entries: entries.into_iter().collect() })
     }
 }

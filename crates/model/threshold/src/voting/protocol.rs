@@ -13,8 +13,10 @@ use quorate_kernel::{
 use quorate_problems::ReplicatedLog;
 
 use super::context::{
-    Host, InputOf, LogEffect, OutputOf, RecordOf, VotingContext, VotingHandlers, has_first_leader,
+    Host, InputOf, LogEffect, OutputOf, RecordOf, TimerUse, VotingContext, VotingHandlers,
+    has_first_leader,
 };
+use super::first_ballot::First;
 use super::machine::{Audience, Party};
 use super::names::Name;
 use super::problem::VotingProblem;
@@ -172,7 +174,7 @@ impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
                 }
             }
             Audience::Owner | Audience::NotOwner => {
-                unreachable!("a handler in Rust sends to no name")
+                unreachable!("a real group has real names")
             }
         }
     }
@@ -226,6 +228,14 @@ impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
         }
     }
 
+    fn special(&self) -> Name {
+        self.cx.config.special.into()
+    }
+
+    fn leader_of(&mut self, epoch: Epoch) -> Name {
+        self.cx.leader_of(epoch, self.cx.config.special).into()
+    }
+
     fn group(&self) -> Group {
         self.cx.group
     }
@@ -234,8 +244,16 @@ impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
         self.cx.send(receiver, message);
     }
 
+    fn with_context(&mut self, code: &mut dyn FnMut(&mut Context<'_, Voting<H>>)) {
+        code(self.cx);
+    }
+
     fn note(&mut self, _: LogEffect) {
         unreachable!("a real group gets outputs");
+    }
+
+    fn note_timer(&mut self, _: H::Timer, _: TimerUse) {
+        unreachable!("a real group has real timers");
     }
 
     fn add_sender(&mut self, tally: &H::Tally) -> bool {
@@ -286,6 +304,7 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
     type Stable = H::Stable;
 
     const ROUND_INVARIANT: bool = H::ROUND_INVARIANT;
+    const HAS_OBSOLETE_MESSAGES: bool = H::HAS_OBSOLETE_MESSAGES;
 
     fn start(cx: &mut Context<'_, Self>) -> Self {
         let recovery = H::Problem::recovery(cx.stable());
@@ -308,11 +327,18 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
     }
 
     fn on_message(&mut self, from: Process, message: H::Message, cx: &mut Context<'_, Self>) {
-        self.step(Some(from), cx, |handlers, cx| handlers.on_message(message, cx));
+        // The sizes of quorums are meant for the processes of the group.
+        if from.0 < cx.group.n {
+            self.step(Some(from), cx, |handlers, cx| handlers.on_message(message, cx));
+        }
     }
 
     fn on_timer(&mut self, timer: H::Timer, cx: &mut Context<'_, Self>) {
         self.step(None, cx, |handlers, cx| handlers.on_timer(timer, cx));
+    }
+
+    fn is_obsolete(&self, from: Process, message: &H::Message) -> bool {
+        self.handlers.is_obsolete(from.into(), message)
     }
 
     fn describe() -> Description {
@@ -352,7 +378,7 @@ impl<H: VotingHandlers> Protocol for Voting<H> {
     }
 
     fn initial_storage(config: &Self::Config, first: FirstBallot) -> H::Stable {
-        let storage = H::first_storage(config.special.into(), first.epoch());
+        let storage = H::first_storage(config.special.into(), First::in_run(first, config.special));
         storage.filter(|_| has_first_leader::<H>()).unwrap_or_default()
     }
 

@@ -5,14 +5,15 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::cell::OnceCell;
 
-use quorate_kernel::{Ballot, Epoch, Figure, Group, Mutation, Process, RuleId, Stable};
+use quorate_kernel::{Ballot, Context, Epoch, Figure, Group, Mutation, Process, RuleId, Stable};
 
-use super::context::{Host, LogEffect, OutputOf, RecordOf, VotingHandlers};
-use super::dialogue::{self, Running};
+use super::context::{Host, LogEffect, OutputOf, RecordOf, TimerUse, VotingHandlers};
+use super::dialogue::{self, Followed, Running};
 use super::first_leader::{STANDING, Standing};
 use super::machine::{Audience, Party, Question};
 use super::names::Name;
 use super::patterns::{Patterns, ballot_of, number_of};
+use super::protocol::Voting;
 use super::symbols::Meaning;
 use crate::formula::Threshold;
 
@@ -32,8 +33,7 @@ pub(super) struct Recorder<'a, H: VotingHandlers> {
     /// The stable storage after each record of the step.
     pub(super) disks: Vec<H::Stable>,
     pub(super) sends: Vec<(Audience, H::Message)>,
-    /// Each timer that is set (`true`) or cancelled, in order.
-    pub(super) timers: Vec<(H::Timer, bool)>,
+    pub(super) timers: Vec<(H::Timer, TimerUse)>,
     pub(super) outputs: Vec<OutputOf<H>>,
     pub(super) log_effects: Vec<LogEffect>,
 }
@@ -64,11 +64,11 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, H> {
     }
 
     fn set_timer(&mut self, timer: H::Timer, _: u64, _: Option<u64>) {
-        self.timers.push((timer, true));
+        self.timers.push((timer, TimerUse::Set));
     }
 
     fn cancel_timer(&mut self, timer: H::Timer) {
-        self.timers.push((timer, false));
+        self.timers.push((timer, TimerUse::Cancel));
     }
 
     fn output(&mut self, output: OutputOf<H>) {
@@ -107,6 +107,19 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, H> {
         Name::of(if party == Party::Itself { Meaning::Itself } else { Meaning::Sender })
     }
 
+    fn special(&self) -> Name {
+        Name::of(Meaning::Unknown)
+    }
+
+    fn leader_of(&mut self, epoch: Epoch) -> Name {
+        // A proof about a log chooses its owner in another way.
+        if !dialogue::follows(Followed::Nothing) {
+            dialogue::refuse("a handler with a log uses leader_of; let a majority elect".into());
+        }
+        let answer = dialogue::fact(Question::IsLedByOwner(number_of(epoch.into())));
+        Name::of(if dialogue::truth(answer) { Meaning::Stored(true) } else { Meaning::Unknown })
+    }
+
     /// The step has been refused, and needs only to come to its end.
     fn group(&self) -> Group {
         Group { n: 1, f: 0 }
@@ -116,8 +129,15 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, H> {
         unreachable!("a proof has no real receivers");
     }
 
+    /// The step has been refused here too.
+    fn with_context(&mut self, _: &mut dyn FnMut(&mut Context<'_, Voting<H>>)) {}
+
     fn note(&mut self, effect: LogEffect) {
         self.log_effects.push(effect);
+    }
+
+    fn note_timer(&mut self, timer: H::Timer, used: TimerUse) {
+        self.timers.push((timer, used));
     }
 
     fn add_sender(&mut self, tally: &H::Tally) -> bool {

@@ -12,15 +12,13 @@ use alloc::vec::Vec;
 use core::cell::OnceCell;
 use core::fmt::{self, Debug};
 
-use quorate_kernel::engine::{ballots_in, has_other_ballots};
+use quorate_kernel::engine::has_other_ballots;
 use quorate_kernel::{
-    Composition, Domain, Message, Mutation, Part, Problem, Protocol, Renamed, Setup, Style, Term,
-    Value, humanise,
+    Composition, Domain, Message, Mutation, Part, Protocol, Setup, Style, Term, Value, humanise,
 };
-use quorate_problems::ReplicatedLog;
 
 use super::context::{LogEffect, VotingContext, VotingHandlers, has_first_leader};
-use super::dialogue;
+use super::dialogue::{self, Followed};
 use super::first_leader::{self, Standing};
 use super::machine::{
     Answer, Claim, Datum, Effects, Event, Machine, OwnRequirement, Pattern, Question, Reply,
@@ -35,10 +33,11 @@ use super::step::{
     DISK, FIRST_MEMORY_SLOT, MEMORY, NEXT_INPUT, Shared, Step, fields_text, run_handler,
     value_name, without_voters,
 };
-use super::symbols::{Meaning, Parts, SLOTS};
+use super::symbols::{Meaning, SLOTS};
+use super::timers;
 
 /// The requirements of a replicated log that rest on the reports of its context. The first is the
-/// one leadership.
+/// one leadership. Each form of log has some of them, from the first on.
 const REPORTED: [(&str, Claim); 3] = [
     ("election-safety", Claim::OneLeader),
     ("log-matching", Claim::UniqueEntries),
@@ -81,25 +80,24 @@ impl AnonymousCode {
                 );
             }
             let roles = P::roles(&config, mutation);
-            Ok(Box::new(RustMachine::new(roles, P::domain(&config), has_log::<P>(), catch)?))
+            Ok(Box::new(RustMachine::new(roles, P::domain(&config), P::LOG, catch)?))
         };
-        let own_requirements =
-            reported(has_log::<P>()).map(|requirement| requirement.name).collect();
+        let own_requirements = reported(P::LOG.1).map(|requirement| requirement.name).collect();
         Self { machine: Arc::new(machine), own_requirements, are_standard: true }
     }
 }
 
-fn has_log<P: Protocol>() -> bool {
-    P::Problem::NAME == <ReplicatedLog>::NAME
-}
-
-fn reported(has_log: bool) -> impl Iterator<Item = OwnRequirement> {
-    let all = REPORTED.into_iter().filter(move |_| has_log);
+fn reported(count: usize) -> impl Iterator<Item = OwnRequirement> {
+    let all = REPORTED.into_iter().take(count);
     all.map(|(name, claim)| OwnRequirement { name: name.into(), claim })
 }
 
 /// A protocol all of whose handlers are anonymous: a [`Voting`], or a [`Composition`] of such.
 pub trait Anonymous: Protocol {
+    /// See [`VotingProblem::LOG`].
+    #[doc(hidden)]
+    const LOG: (Followed, usize);
+
     /// Returns the roles, the first part first.
     #[doc(hidden)]
     fn roles(config: &Self::Config, mutation: Mutation) -> Roles;
@@ -115,6 +113,8 @@ impl Debug for Roles {
 }
 
 impl<H: VotingHandlers> Anonymous for Voting<H> {
+    const LOG: (Followed, usize) = <H::Problem as VotingProblem<H::Stable>>::LOG;
+
     fn roles(config: &VotingConfig<H::Config>, mutation: Mutation) -> Roles {
         let config = config.clone();
         Roles(alloc::vec![Box::new(TypedRole::<H> { config, mutation, receives: |_| true })])
@@ -127,6 +127,8 @@ where
     H: VotingHandlers,
     Voting<H>: Part<A>,
 {
+    const LOG: (Followed, usize) = A::LOG;
+
     fn roles(config: &A::Config, mutation: Mutation) -> Roles {
         let Roles(mut roles) = A::roles(config, mutation);
         let receives = <Voting<H> as Part<A>>::receives;
@@ -171,6 +173,15 @@ fn memory_text<H: VotingHandlers>((handlers, tallies): &Memory<H>) -> String {
     format!("{}, voters for {}", fields_text(handlers), humanise(tallies, &value_name))
 }
 
+/// A label may leave out a field, or need the real data of one.
+fn exact_text<M: Message>(message: &M) -> String {
+    Term::exact(message).text(Style::Full, &value_name)
+}
+
+fn label<M: Message>(message: &M) -> String {
+    message.label(&value_name)
+}
+
 impl<H: VotingHandlers> TypedRole<H> {
     /// Returns the call of the handler of an event, which gives the state after it.
     fn call(
@@ -206,34 +217,6 @@ impl<H: VotingHandlers> TypedRole<H> {
             }
             state
         }
-    }
-
-    /// Sets or cancels a timer, which becomes a variable if it is none yet.
-    fn write_timer(mut timer: H::Timer, is_set: bool, step: &mut Step<'_>) -> Result<(), String> {
-        if !ballots_in(|by| timer.rename(by)).is_empty() {
-            return Err("the id of a timer has a ballot; use one id, and set it again".into());
-        }
-
-        let shared = &mut *step.shared;
-        let Parts { datum: running, count, .. } =
-            shared.patterns.with_slots(timer, |timer| humanise(timer, &value_name), None)?;
-        if count > 0 {
-            return Err("the id of a timer has a name, an index or a command; use one id".into());
-        }
-
-        let known = shared.timers.iter().find(|(_, id)| **id == running.pattern);
-        let variable = known.map_or(shared.variables.len(), |(variable, _)| *variable);
-        if variable == shared.variables.len() {
-            let name =
-                format!("timer {}", shared.patterns.describe(running.pattern, &[], &[], &[]));
-            let timer = Variable { name, kind: VariableKind::Timer, initial: shared.nothing };
-            shared.variables.push(timer);
-            shared.timers.insert(variable, running.pattern);
-        }
-
-        let stopped = Datum { pattern: shared.nothing, ..Datum::default() };
-        step.write(variable, if is_set { running } else { stopped });
-        Ok(())
     }
 }
 
@@ -272,21 +255,19 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
         }
 
         // No step is running that could give handles to an empty log, so that stays real.
-        let has_symbols = core::mem::take(&mut shared.patterns.has_symbols);
-        let blank = shared.patterns.datum(H::Stable::default(), fields_text)?;
-        shared.patterns.has_symbols = has_symbols;
-        if !blank.ballots.is_empty() {
+        let (blank, ballots) = shared.patterns.pattern(H::Stable::default(), 0, fields_text)?;
+        if !ballots.is_empty() {
             return Err(format!("the stable storage of {role} has a ballot before the first boot"));
         }
 
         for (name, kind, initial) in [
             (format!("memory of {role}"), VariableKind::Volatile, shared.nothing),
-            (format!("disk of {role}"), VariableKind::Durable, blank.pattern),
+            (format!("disk of {role}"), VariableKind::Durable, blank),
         ] {
             shared.variables.push(Variable { name, kind, initial });
         }
 
-        if shared.has_log {
+        if shared.has_log() {
             for (place, kind) in
                 [("memory", VariableKind::Volatile), ("disk", VariableKind::Durable)]
             {
@@ -299,7 +280,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             shared.variables.push(Variable { name, kind, initial: shared.nothing });
         }
         if has_first_leader::<H>() {
-            if !shared.has_log {
+            if !shared.has_log() {
                 return Err("it has a first storage, which needs the problem ReplicatedLog".into());
             }
             shared.has_first_leader = true;
@@ -323,13 +304,17 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             event = of_handlers;
         }
 
-        if step.shared.has_log && matches!(event, Event::Boot | Event::Timer(NEXT_INPUT)) {
+        if step.shared.has_log() && matches!(event, Event::Boot | Event::Timer(NEXT_INPUT)) {
             let running = step.shared.patterns.datum((), |()| "due".into())?;
             step.write(NEXT_INPUT, running);
             if event != Event::Boot {
                 let choice = Question::Choice(step.shared.domain.size.into());
                 event = Event::Input(dialogue::number(dialogue::ask(choice), 0) as u8);
             }
+        }
+
+        if let Event::Timer(variable) = event {
+            timers::fire(variable, step);
         }
 
         // 1. The handler can read all of its memory, so the step asks for that first. Until its
@@ -371,7 +356,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             return Ok(());
         }
 
-        if step.shared.has_log && !registers.is_empty() {
+        if step.shared.has_log() && !registers.is_empty() {
             return Err(
                 "a handler with a log uses cx.voters; count in a field of type Votes".into()
             );
@@ -380,28 +365,28 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
         // 3. Its effects become data.
         let names = registers.keys().cloned().collect();
         let new_memory: Memory<H> = (after.expect("the handler has returned"), names);
-        let mut parts =
-            step.shared.patterns.with_slots(new_memory, memory_text, Some(FIRST_MEMORY_SLOT))?;
+        let first_slot = step.shared.first_slot(FIRST_MEMORY_SLOT);
+        let mut parts = step.shared.patterns.with_slots(new_memory, memory_text, first_slot)?;
         parts.datum.voters.extend(registers.values().copied());
         step.write_parts(memory_variable, parts);
         write_disks::<H>(disk_variable, disks, step)?;
 
-        // A label may leave out a field, or need the real data of one.
-        let text: fn(&H::Message) -> String = if step.shared.has_log {
-            |message| Term::exact(message).text(Style::Full, &value_name)
-        } else {
-            |message| message.label(&value_name)
-        };
+        let has_log = step.shared.has_log();
         for (audience, message) in sends {
-            let datum = step.shared.patterns.datum(message, text)?;
-            step.effects.sends.push((audience, without_voters(datum)?));
+            let text = if has_log { exact_text } else { label };
+            let send = (audience, without_voters(step.shared.patterns.datum(message, text)?)?);
+
+            // Only termination counts the copies of a message.
+            if !has_log || !step.effects.sends.contains(&send) {
+                step.effects.sends.push(send);
+            }
         }
-        for (timer, is_set) in timers {
-            Self::write_timer(timer, is_set, step)?;
+        for (timer, used) in timers {
+            timers::write(timer, used, step)?;
         }
 
         for output in &outputs {
-            if step.shared.has_log {
+            if step.shared.has_log() {
                 return Err("a handler makes an output itself; use lead, commit and apply".into());
             } else if let Some(value) = H::Problem::decision(output) {
                 step.effects.decisions.push(step.value_index(value)?);
@@ -413,9 +398,10 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             match effect {
                 LogEffect::Lead(term, log) => {
                     step.effects.leads.push((term, 0));
-                    step.effects.logs.push(log);
+                    step.effects.logs.extend(log);
                 }
                 LogEffect::Commit(commit) => step.effects.commits.push(commit),
+                LogEffect::Applied(applied) => step.effects.applied.push(applied),
             }
         }
         Ok(())
@@ -432,6 +418,7 @@ struct Slot;
 struct RustMachine {
     roles: Vec<Box<dyn Role>>,
     shared: Shared,
+    requirement_count: usize,
     catch: Catch,
 }
 
@@ -439,10 +426,10 @@ impl RustMachine {
     fn new(
         Roles(roles): Roles,
         domain: Domain,
-        has_log: bool,
+        (followed, requirement_count): (Followed, usize),
         catch: Catch,
     ) -> Result<Self, String> {
-        if has_log && roles.len() > 1 {
+        if followed != Followed::Nothing && roles.len() > 1 {
             return Err("it is a composition, and a process with a log has one part".into());
         }
         if u8::try_from(domain.values().count()).is_err() {
@@ -453,22 +440,22 @@ impl RustMachine {
         let nothing = patterns.datum(Nothing, |_| String::new())?.pattern;
         let slot =
             patterns.datum(Slot, |_| Opaque::<u64>::of(Meaning::Handle(0)).to_string())?.pattern;
-        patterns.has_symbols = has_log;
         let mut shared = Shared {
             patterns,
             variables: Vec::new(),
             timers: BTreeMap::new(),
+            named_timers: BTreeSet::new(),
             nothing,
             slot,
             ends_of_slots: BTreeMap::new(),
             domain,
-            has_log,
+            followed,
             has_first_leader: false,
         };
         for role in &roles {
             role.declare(&mut shared)?;
         }
-        Ok(Self { roles, shared, catch })
+        Ok(Self { roles, shared, requirement_count, catch })
     }
 }
 
@@ -499,19 +486,23 @@ impl Machine for RustMachine {
     }
 
     fn value_count(&self) -> u8 {
-        if self.shared.has_log { 0 } else { self.shared.domain.values().count() as u8 }
+        if self.shared.has_log() { 0 } else { self.shared.domain.values().count() as u8 }
     }
 
     fn has_log(&self) -> bool {
-        self.shared.has_log
+        self.shared.has_log()
+    }
+
+    fn has_marked_slot(&self) -> bool {
+        self.shared.followed == Followed::Slot
     }
 
     fn own_requirements(&self) -> Vec<OwnRequirement> {
-        reported(self.shared.has_log).collect()
+        reported(self.requirement_count).collect()
     }
 
     fn run(&mut self, event: &Event, answers: &[Answer]) -> Reply {
-        dialogue::begin(answers, self.shared.has_log);
+        dialogue::begin(answers, self.shared.followed);
         let mut step = Step { event, shared: &mut self.shared, effects: Effects::default() };
 
         let panic = (self.catch)(&mut || {

@@ -1,6 +1,6 @@
 //! The variables of the machine of a protocol in Rust, and how one step writes them.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use quorate_kernel::engine::run_with_opaque_ballots;
 use quorate_kernel::{Domain, Fields, Stable, Style, Term, Value};
 
-use super::dialogue::{self, Running};
+use super::dialogue::{self, Followed, Running};
 use super::machine::{Answer, Datum, Effects, Event, Pattern, Question, Variable};
 use super::patterns::Patterns;
 use super::symbols::{Parts, SLOTS};
@@ -34,6 +34,8 @@ pub(super) struct Shared {
     pub(super) variables: Vec<Variable>,
     /// The pattern of the id of each timer, by its variable. That is its content while it runs.
     pub(super) timers: BTreeMap<usize, Pattern>,
+    /// Those of the timers whose id has a name. Each stands for all that differ only in it.
+    pub(super) named_timers: BTreeSet<usize>,
     /// The content of a memory before the boot, and of a timer that does not run.
     pub(super) nothing: Pattern,
     /// The content of a slot that has a handle.
@@ -41,8 +43,19 @@ pub(super) struct Shared {
     /// For the pattern of each memory and disk, the variable after the last slot that it uses.
     pub(super) ends_of_slots: BTreeMap<Pattern, u8>,
     pub(super) domain: Domain,
-    pub(super) has_log: bool,
+    pub(super) followed: Followed,
     pub(super) has_first_leader: bool,
+}
+
+impl Shared {
+    pub(super) fn has_log(&self) -> bool {
+        self.followed != Followed::Nothing
+    }
+
+    /// Returns the first slot of a memory or a disk, if those can have handles.
+    pub(super) fn first_slot(&self, variable: u8) -> Option<u8> {
+        (self.followed == Followed::Chains).then_some(variable)
+    }
 }
 
 /// One step of a process.
@@ -61,7 +74,7 @@ impl Step<'_> {
         // a record is one before the step, whose outputs wait for all of its records.
         let before = dialogue::known_fact(&Question::Variable(variable));
         let is_as_before = matches!(before, Some(Answer::Content(before)) if before == content);
-        if !(is_as_before && self.shared.has_log) {
+        if !(is_as_before && self.shared.has_log()) {
             self.effects.writes.push((variable, content));
         }
     }
@@ -91,13 +104,13 @@ impl Step<'_> {
     }
 
     pub(super) fn write_disk(&mut self, variable: usize, disk: impl Stable) -> Result<(), String> {
-        let mut parts =
-            self.shared.patterns.with_slots(disk, fields_text, Some(FIRST_DISK_SLOT))?;
+        let first_slot = self.shared.first_slot(FIRST_DISK_SLOT);
+        let mut parts = self.shared.patterns.with_slots(disk, fields_text, first_slot)?;
         parts.datum = without_voters(parts.datum)?;
 
         // An earlier record of this step may have changed a slot that this disk has as it was.
         let slots = usize::from(FIRST_DISK_SLOT)..NEXT_INPUT;
-        self.effects.writes.retain(|(written, _)| !self.shared.has_log || !slots.contains(written));
+        self.effects.writes.retain(|(written, _)| first_slot.is_none() || !slots.contains(written));
         self.write_parts(variable, parts);
         Ok(())
     }

@@ -10,11 +10,12 @@ use quorate_kernel::{Renamed, Renaming};
 
 use super::dialogue::{self, Running, Visit};
 use super::machine::{Datum, Handle, Party};
+use super::marked_slot::{Held, Place, Span};
 
 /// The characters around the number of a symbol in a text. No text of a user has them.
 const MARKS: (char, char) = ('\u{e000}', '\u{e001}');
 
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Symbol {
     /// The symbols of a datum are numbered in its order, so a sorted collection keeps that order.
     pub(super) position: u16,
@@ -22,7 +23,7 @@ pub(super) struct Symbol {
 }
 
 /// What the prover knows of a datum.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub enum Meaning {
     /// Nothing is known, and each use may give another answer.
     Unknown,
@@ -42,6 +43,19 @@ pub enum Meaning {
     Sender,
     /// It is a name that was stored or sent. The flag says whether that is the owner's.
     Stored(bool),
+    /// It is an index that lies somewhere in this span.
+    Span(Span),
+    /// It is an entry, or has some entries by slot, and holds this in the marked slot.
+    Slot(Held),
+    /// It has votes by slot, of which the one in the marked slot has a ballot in this place.
+    Vote(Place, Held),
+    /// It is a table of reports with this register, of which the latest has an epoch in this place.
+    Reports(u8, Place),
+    /// It is a history that holds this. Within a step, two histories with one version are equal,
+    /// and the version 0 is empty.
+    History(Held, u8),
+    /// It changes the history with this version into one that holds this.
+    Change(u8, Held),
 }
 
 impl Symbol {
@@ -53,6 +67,10 @@ impl Symbol {
             Meaning::Register(_) => "<voters>".into(),
             Meaning::Stored(true) => "<the owner>".into(),
             Meaning::Stored(false) => "<not the owner>".into(),
+            Meaning::Span(span) => format!("<{span}>"),
+            Meaning::Slot(held) | Meaning::History(held, _) => format!("<{held}>"),
+            Meaning::Vote(place, held) => format!("<{held} {}>", place.text_of_ballot()),
+            Meaning::Reports(_, place) => format!("<voters, latest {}>", place.text_of_ballot()),
             _ => "<any>".into(),
         }
     }
@@ -96,21 +114,10 @@ fn run(data: &mut impl Renamed, visit: Visit) -> Visit {
 
 /// Replaces each opaque part of some data by a blank symbol, and returns what those stood for. With
 /// a `first_slot`, the chains and indices get the variables from that on.
-pub(super) fn extract(
-    data: &mut (impl Renamed + Hash),
-    first_slot: Option<u8>,
-) -> Result<Parts, String> {
+pub(super) fn extract(data: &mut impl Renamed, first_slot: Option<u8>) -> Result<Parts, String> {
     let visit = run(data, Visit { next_slot: first_slot, ..Visit::default() });
     if visit.next_slot > first_slot.map(|first| first + SLOTS) {
         return Err(format!("a state or a disk has over {SLOTS} logs and indices"));
-    }
-
-    // This call is made for its hash, which visits every field and so counts every symbol.
-    has_other_ballots(data, &[]);
-    if dialogue::with(|dialogue| core::mem::take(&mut dialogue.visit.count)) != visit.count {
-        return Err("a `Renamed` leaves out a log, an index or a name; derive it with \
-            #[derive(Data)]"
-            .into());
     }
     Ok(Parts {
         datum: visit.parts,
@@ -118,6 +125,19 @@ pub(super) fn extract(
         end_of_slots: visit.next_slot,
         count: visit.count,
     })
+}
+
+/// Fails unless [`extract`] has visited all opaque parts of some data, which were so many.
+pub(super) fn check_count(data: &impl Hash, count: u16) -> Result<(), String> {
+    // This call is made for its hash, which visits every field and so counts every symbol.
+    dialogue::with(|dialogue| dialogue.visit.count = 0);
+    has_other_ballots(data, &[]);
+    if dialogue::with(|dialogue| dialogue.visit.count) != count {
+        return Err("a `Renamed` leaves out a log, an index or a name; derive it with \
+            #[derive(Data)]"
+            .into());
+    }
+    Ok(())
 }
 
 /// Gives the names, registers and handles of a datum to the blank symbols of some data.
@@ -139,7 +159,10 @@ pub(super) fn is_loading() -> bool {
 }
 
 pub(super) fn load_next(symbol: &mut Symbol) {
-    dialogue::with(|dialogue| load_one(&mut symbol.meaning, &mut dialogue.visit.parts));
+    dialogue::with(|dialogue| match &mut symbol.meaning {
+        Meaning::History(_, version) => *version = dialogue.new_version(),
+        meaning => load_one(meaning, &mut dialogue.visit.parts),
+    });
 }
 
 pub(super) fn is_next_slot(variable: u8) -> bool {
@@ -152,7 +175,7 @@ pub(super) fn extract_next(meaning: Meaning) -> Symbol {
         Meaning::Counted(handle) => Meaning::Handle(handle),
         Meaning::Itself => Meaning::Stored(dialogue::is_owner(Party::Itself)),
         Meaning::Sender => Meaning::Stored(dialogue::is_owner(Party::Sender)),
-        Meaning::Edit(..) => {
+        Meaning::Edit(..) | Meaning::Change(..) => {
             dialogue::refuse("a handler keeps or sends the edit of a log; only apply it".into());
             Meaning::Unknown
         }
@@ -190,6 +213,12 @@ fn extract_one(meaning: Meaning, visit: &mut Visit) -> Meaning {
             parts.names.push(is_owner);
             Meaning::Stored(false)
         }
+        Meaning::Reports(register, place) => {
+            parts.voters.push(register);
+            Meaning::Reports(0, place)
+        }
+        Meaning::Span(_) | Meaning::Slot(_) | Meaning::Vote(..) => meaning,
+        Meaning::History(held, _) => Meaning::History(held, 0),
         _ => Meaning::Unknown,
     }
 }
@@ -198,7 +227,9 @@ fn load_one(meaning: &mut Meaning, parts: &mut Datum) {
     // A datum that is only shown may lack its parts.
     match meaning {
         Meaning::Handle(handle) => *handle = parts.logs.pop().unwrap_or_default(),
-        Meaning::Register(register) => *register = parts.voters.pop().unwrap_or_default(),
+        Meaning::Register(register) | Meaning::Reports(register, _) => {
+            *register = parts.voters.pop().unwrap_or_default();
+        }
         Meaning::Stored(is_owner) => *is_owner = parts.names.pop().unwrap_or_default(),
         _ => {}
     }

@@ -51,6 +51,7 @@ pub(super) fn build(
         arithmetic: Arithmetic { thresholds: Vec::new(), facts },
         value_count: machine.value_count(),
         has_epochs: false,
+        has_leaders: false,
         has_log: machine.has_log(),
         has_vote_without_ballot: false,
     };

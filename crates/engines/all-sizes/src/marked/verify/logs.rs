@@ -22,6 +22,10 @@ pub(super) fn check(
         return Err("a handler can fail".into());
     }
 
+    if rules.has_leaders {
+        return Err("the owner is the leader of c, and need not be the one with L".into());
+    }
+
     let open = OpenWorld::new(rules, unmarked(false, &|_, _| false));
     check_entries(&open)?;
     if forbids_disagreement { check_agreement(&open, has_complete_leaders) } else { Ok(()) }
@@ -30,6 +34,10 @@ pub(super) fn check(
 /// Lemma 6. Checks that a term and an index name at most one entry.
 fn check_entries(open: &OpenWorld<'_>) -> Result<(), String> {
     let rules = open.rules;
+    if rules.moves.items.iter().all(|step| step.log_use.rivals.is_empty()) {
+        return Ok(());
+    }
+
     let duty = open.duty(open.doing(|step| step.log_use.rivals.contains(&Chain::MARKED)));
     let election = duty.as_ref().and_then(|duty| open.last_quorum(duty));
     let quorums = [election.as_ref(), None];
@@ -58,7 +66,16 @@ fn check_agreement(open: &OpenWorld<'_>, has_complete_leaders: bool) -> Result<(
     let is_too_low = |step: &Move, _| {
         step.log_use.decisive.iter().any(|chain| chain.term == Some(Ordering::Less))
     };
-    let assumed = unmarked(false, &is_too_low);
+
+    // With owned ballots, the process that draws c can be the owner if no other one counts L.
+    let mut is_owned = !rules.has_epochs;
+    if is_owned {
+        explore(rules, unmarked(true, &is_too_low), |action, _| {
+            let counts = rules.step(action.arrow).log_use.decisive.contains(&Chain::MARKED);
+            is_owned &= action.is_owner || !counts;
+        });
+    }
+    let assumed = unmarked(is_owned, &is_too_low);
     let marked_steps = open.doing(|step| step.log_use.decisive.contains(&Chain::MARKED));
 
     let mut by_threshold = BTreeMap::<usize, Vec<Reaching>>::new();
@@ -70,7 +87,7 @@ fn check_agreement(open: &OpenWorld<'_>, has_complete_leaders: bool) -> Result<(
     }
 
     let duty = open.duty(marked_steps);
-    let election = duty.as_ref().and_then(|duty| open.last_quorum(duty));
+    let election = duty.as_ref().filter(|_| !is_owned).and_then(|duty| open.last_quorum(duty));
     for (threshold, tests) in by_threshold {
         let (deeds, _) = open.deeds(tests).ok_or("copies are counted in a forgotten set")?;
         let copies = open.marked(&rules.arithmetic.thresholds[threshold], Some(deeds));

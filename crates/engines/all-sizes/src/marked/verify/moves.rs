@@ -12,7 +12,7 @@ use super::rules::{Ending, MAIN, Move, State, Trigger};
 use super::step::Path;
 use super::voters::{EQUAL, GREATER, LESS, Size, Use, VoterLog};
 use crate::marked::Few;
-use crate::marked::log_classes::Length;
+use crate::marked::log_classes::{Chain, Length};
 
 /// The most answers and handles in one step, and the most paths of one handler in one state.
 const ANSWERS_MAX: usize = 200;
@@ -138,12 +138,28 @@ impl<'r, 'a> Run<'r, 'a> {
                 let is_c = numbers.ballot(*rank)? == path.c;
                 Ok(vec![path.with(Answer::Truth(is_c))])
             }
+            Question::IsLedByOwner(rank) => {
+                self.builder.rules.has_leaders = true;
+                self.builder.rules.has_epochs = true;
+                let is_c = numbers.ballot(*rank)? == path.c;
+                Ok(vec![path.with(Answer::Truth(is_c))])
+            }
+            Question::Place(rank) => {
+                let place = match numbers.ballot(*rank)?.cmp(&path.c) {
+                    Ordering::Less => 0,
+                    Ordering::Equal => 1,
+                    Ordering::Greater => 2,
+                };
+                Ok(vec![path.with(Answer::Number(place))])
+            }
             Question::BallotAbove(rank) | Question::EpochAbove(rank) => {
                 self.require_main("draws a ballot")?;
                 self.builder.rules.has_epochs |= matches!(question, Question::EpochAbove(_));
                 path.draws(numbers.ballot(*rank)?)
             }
-            Question::Log(_) | Question::Replicated(..) if !self.builder.rules.has_log => {
+            Question::Log(_) | Question::Replicated(..) | Question::HasCopies(..)
+                if !self.builder.rules.has_log =>
+            {
                 Err("a step uses a log, although the machine has none".into())
             }
             Question::Log(LogQuestion::Append(log, rank)) => {
@@ -153,6 +169,12 @@ impl<'r, 'a> Run<'r, 'a> {
             Question::Replicated(register, threshold) => {
                 let threshold = self.builder.rules.arithmetic.index_of(threshold);
                 Ok(path.copies(path.set_in(*register)?, threshold))
+            }
+            Question::HasCopies(register, threshold) => {
+                let threshold = self.builder.rules.arithmetic.index_of(threshold);
+                let mut found = path.clone().with(Answer::Truth(true));
+                found.uses.push((path.set_in(*register)?, Use::Copies { threshold }));
+                Ok(vec![found, path.with(Answer::Truth(false))])
             }
             _ => {
                 self.require_main("uses voters")?;
@@ -308,6 +330,15 @@ impl<'r, 'a> Run<'r, 'a> {
                     step.log_use.has_early_output |= numbers.ballot(rank)? < path.c;
                 }
             }
+            // An entry in the marked slot is a chain of one entry, and L is the marked one.
+            for entry in &effects.applied {
+                let ballot = numbers.ballot(entry.counted_in.unwrap_or(0))?;
+                let term = (ballot != 0).then(|| ballot.cmp(&path.c));
+                let fork = if entry.is_marked { None } else { Some(Length::Short) };
+                let chain = Chain { fork, term, ..Chain::MARKED };
+                step.log_use.outputs.push(chain);
+                step.log_use.decisive.extend(term.and(Some(chain)));
+            }
             for &log in &effects.logs {
                 let log = path.chain(log)?;
                 step.log_use.lacks_entry |=
@@ -326,6 +357,9 @@ impl<'r, 'a> Run<'r, 'a> {
         if self.builder.certificate.theorem.has_restarts {
             for stored in &effects.partial_writes {
                 let mut torn = Move { ending: Ending::CutShort, ..step.clone() };
+                // The outputs of a log wait for all records (condition F).
+                (torn.log_use.outputs, torn.log_use.decisive) = Default::default();
+                torn.log_use.has_early_output = false;
                 self.write(&mut torn, path, stored, numbers)?;
                 torn.log.kept.clear();
                 self.add(torn);

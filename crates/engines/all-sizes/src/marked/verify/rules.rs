@@ -260,6 +260,8 @@ pub(super) struct Rules {
     pub(super) arithmetic: Arithmetic,
     pub(super) value_count: u8,
     pub(super) has_epochs: bool,
+    /// Whether the owner is the leader of c by a fixed order, and so cannot be chosen.
+    pub(super) has_leaders: bool,
     pub(super) has_log: bool,
     /// True if some move reports a vote in the default ballot, which c never is.
     pub(super) has_vote_without_ballot: bool,

@@ -145,6 +145,9 @@ pub(super) fn check_one_leader(rules: &Rules, leadership: u8) -> Result<(), Stri
     if !rules.has_epochs && is_alone(unmarked(true, &|_, _| false)) {
         return Ok(());
     }
+    if rules.has_leaders {
+        return Err("the owner is the leader of c, and need not be one of two that lead".into());
+    }
 
     let open = OpenWorld::new(rules, unmarked(false, &|_, _| false));
     let duty = open.duty(open.doing(leads));
@@ -174,9 +177,10 @@ impl OpenWorld<'_> {
         let causes = answers.iter().filter_map(|action| self.step(*action).message());
         let requests = BTreeSet::from_iter(causes.map(request_of));
 
+        let is_owner_fixed = self.assumed.is_owned || rules.has_leaders;
         let excludes = |step: &Move, is_owner: bool| {
             let asks = step.sends.iter().any(|(_, sent)| requests.contains(&request_of(*sent)));
-            (self.assumed.excludes)(step, is_owner) || asks && (is_owner || !self.assumed.is_owned)
+            (self.assumed.excludes)(step, is_owner) || asks && (is_owner || !is_owner_fixed)
         };
         let unasked = moves(rules, Assumptions { excludes: &excludes, ..self.assumed });
 

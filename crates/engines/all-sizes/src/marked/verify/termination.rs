@@ -15,6 +15,9 @@ pub(super) fn check(rules: &Rules) -> Result<(), String> {
     if rules.variables.iter().any(|variable| variable.kind == VariableKind::Role) {
         return Err("termination is not proved for roles".into());
     }
+    if rules.has_leaders {
+        return Err("termination is not proved for leaders that take turns".into());
+    }
     check_messages_end(rules)?;
     check_ballots_rise(rules)?;
     check_leader_keeps_trying(rules)

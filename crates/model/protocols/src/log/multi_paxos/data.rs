@@ -1,22 +1,23 @@
 //! The configuration, stable state, messages and timers of Multi-Paxos.
 
-use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::Debug;
 
-use quorate_kernel::{
-    Ballot, Data, Domain, Notation, Process, Reflect, Renamed, Stable, Term, Value,
+use quorate_kernel::{Ballot, Data, Reflect, Renamed, Stable, Value};
+use quorate_threshold::Threshold;
+use quorate_threshold::voting::{
+    Command, Index, Outbox, Proposal, Proposals, ProposalsData, ProposedCommand, ReportedVotes,
+    SlotVotes, WithLog,
 };
+
+use crate::log::Repeated;
 
 /// The immutable configuration of Multi-Paxos.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Config {
-    /// The values that commands may carry.
-    pub domain: Domain,
-    /// The process that leads in the first ballot.
-    pub leader: Process,
+    /// The size of a quorum.
+    pub majority: Threshold,
     /// True if every restart corrupts the disk, so that the process loses its promises and votes.
     pub damaged: bool,
     /// The number of times that each process submits its input value as a write command.
@@ -24,30 +25,6 @@ pub struct Config {
     /// Time between two heartbeats, in ticks.
     pub heartbeat_interval_ticks: u64,
 }
-
-/// A client command, identified by its client and sequence number.
-#[derive(Clone, Default, Data)]
-#[data(notation)]
-pub struct Command {
-    /// The process that submitted the command.
-    pub client: Process,
-    /// The client's sequence number for the command, from 1.
-    pub number: u16,
-    /// The value that the command writes.
-    pub value: Value,
-}
-
-impl Notation for Command {
-    fn notation(&self) -> Term {
-        Term::shown(&self.value)
-    }
-}
-
-/// The content of a slot: a command, or `None` for a no-op that fills a gap.
-pub type SlotContent = Option<Command>;
-
-/// An acceptor's vote in one slot: a ballot and the entry accepted in it.
-pub type Vote = (Ballot, SlotContent);
 
 /// The state in stable storage, which survives a crash.
 #[derive(Clone, Default, Data)]
@@ -57,12 +34,12 @@ pub struct Durable {
     /// The highest ballot promised. The acceptor rejects lower ballots.
     pub promised: Ballot,
     /// The acceptor's votes, by slot. Slots are numbered from 1.
-    pub votes: BTreeMap<u64, Vote>,
+    pub votes: SlotVotes,
     /// True if disk corruption lost this process's promises and votes, so that it acts only as a
     /// learner.
     pub learner: bool,
     /// The commands submitted to this process, in order.
-    pub own_commands: Vec<Value>,
+    pub own_commands: Outbox,
 }
 
 /// A disk record that updates the state in stable storage of a Multi-Paxos process.
@@ -74,7 +51,7 @@ pub enum Record {
     /// Disk record that stores the acceptor's promise to reject lower ballots.
     Promised(Ballot),
     /// Disk record that stores the acceptor's vote in a ballot for an entry in a slot.
-    Accepted(Ballot, u64, SlotContent),
+    Accepted(Ballot, Index, Proposal),
     /// Disk record that makes a learner a voting acceptor again. Only mutants (deliberately faulty
     /// variants) write it.
     ResumeVoting,
@@ -91,14 +68,14 @@ impl Stable for Durable {
                 self.boots = self.boots.saturating_add(1);
                 if *damaged {
                     self.promised = Ballot::default();
-                    self.votes = BTreeMap::new();
+                    self.votes = SlotVotes::default();
                     self.learner = true;
                 }
             }
             Record::Promised(ballot) => self.promised = *ballot,
             Record::Accepted(ballot, slot, entry) => {
                 self.promised = *ballot;
-                self.votes.insert(*slot, (*ballot, entry.clone()));
+                self.votes.insert(*slot, *ballot, *entry);
             }
             Record::ResumeVoting => self.learner = false,
             Record::OwnCommand(value) => self.own_commands.push(*value),
@@ -106,7 +83,15 @@ impl Stable for Durable {
     }
 
     fn log_length(&self) -> usize {
-        self.votes.last_key_value().map_or(0, |(slot, _)| *slot as usize)
+        *self.votes.last_slot().real() as usize
+    }
+}
+
+impl WithLog for Durable {
+    type Log = SlotVotes;
+
+    fn log(&self) -> &SlotVotes {
+        &self.votes
     }
 }
 
@@ -115,53 +100,56 @@ impl Stable for Durable {
 #[data(except(Message))]
 pub enum Message {
     /// Phase 1a: requests promises for a ballot, for all log slots after the given one.
-    Prepare(Ballot, u64),
-    /// Phase 1b: the acceptor's votes in the requested slots.
-    Promise(Ballot, Vec<(u64, Vote)>),
+    Prepare(Ballot, Index),
+    /// Phase 1b: the acceptor's votes in the requested slots. It repeats the slot of the request,
+    /// so that a proof for all ballots can tell which slots it speaks of.
+    Promise(Ballot, Repeated<Index>, ReportedVotes),
     /// Phase 2a: asks acceptors to accept, in a ballot, an entry for a log slot.
-    Accept(Ballot, u64, SlotContent),
+    Accept(Ballot, Index, Proposal),
     /// Phase 2b: the sender has accepted the slot's entry in this ballot.
-    Accepted(Ballot, u64),
+    Accepted(Ballot, Index),
     /// The leader's heartbeat, with the slot up to which the log is chosen.
-    Heartbeat(Ballot, u64),
+    Heartbeat(Ballot, Index),
     /// Requests the chosen entries after a slot. The fields are the sender's boot count and that
     /// slot.
-    CatchUp(u32, u64),
-    /// The reply to `CatchUp`: the leader's ballot, the boot count and slot from the request, the
-    /// chosen entries after that slot, and the leader's next free slot.
-    Chosen(Ballot, u32, u64, Vec<SlotContent>, u64),
-    /// Message that forwards a client command to the leader, with the sender's sequence number for
-    /// it.
-    Forward(u16, Value),
+    CatchUp(u32, Index),
+    /// The reply to `CatchUp`: the leader's ballot, the boot count from the request, the chosen
+    /// entries after its slot, and the leader's next free slot.
+    Chosen(Ballot, u32, Proposals, Index),
+    /// Message that forwards a client command to the leader.
+    Forward(Command),
 }
 
 impl quorate_kernel::Message for Message {
     fn label(&self, name: &dyn Fn(Value) -> String) -> String {
-        let show = |entry: &SlotContent| match entry {
+        let show = |entry: &Option<ProposedCommand>| match entry {
             None => String::from("no-op"),
             Some(command) => name(command.value),
         };
         match self {
             Self::Prepare(ballot, _) => format!("prepare {ballot}"),
-            Self::Promise(ballot, votes) => {
-                let votes =
-                    votes.iter().map(|(slot, (_, entry))| format!("{slot} = {}", show(entry)));
+            Self::Promise(ballot, _, votes) => {
+                let votes = votes
+                    .real()
+                    .iter()
+                    .map(|(slot, (_, entry))| format!("{slot} = {}", show(entry)));
                 let votes: Vec<String> = votes.collect();
                 let votes = if votes.is_empty() { "nothing".into() } else { votes.join(", ") };
                 format!("promise {ballot}: {votes}")
             }
             Self::Accept(ballot, slot, entry) => {
-                format!("accept {ballot}: slot {slot} = {}", show(entry))
+                format!("accept {ballot}: slot {slot} = {}", show(entry.real()))
             }
             Self::Accepted(ballot, slot) => format!("accepted {ballot}: slot {slot}"),
             Self::Heartbeat(ballot, chosen) => format!("heartbeat {ballot}, commit {chosen}"),
             Self::CatchUp(_, after) => format!("catch-up after slot {after}"),
-            Self::Chosen(_, _, after, entries, _) => {
+            Self::Chosen(_, _, chosen, _) => {
+                let ProposalsData { after, entries } = chosen.real();
                 let all: Vec<String> = entries.iter().map(show).collect();
                 let all = if all.is_empty() { "nothing".into() } else { all.join(", ") };
                 format!("chosen after {after}: {all}")
             }
-            Self::Forward(_, value) => format!("command {}", name(*value)),
+            Self::Forward(command) => format!("command {}", name(command.real().value)),
         }
     }
 }

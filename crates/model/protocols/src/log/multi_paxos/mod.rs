@@ -11,24 +11,30 @@
 //! What differs: a run starts with p0 as the leader of the first ballot. Each command has its own
 //! slot and message. To vote again after a corruption, a process would have to join as a new
 //! member, which is not modelled.
+//!
+//! With disks that are kept, the handlers are anonymous, and the agreement of the logs is proved
+//! for all sizes.
 
-use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Ballot, Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Faults, FirstBallot,
-    Group, Links, Parameter, Process, ProcessSet, ProofBounds, Protocol, Request, Setup, Timing,
-    Value, mutants, rules,
+    Ballot, Bound, Claim, Data, DefaultSearch, Description, Faults, Group, Links, Parameter,
+    ProofBounds, Request, Setup, Timing, Value, mutants, rules,
 };
 use quorate_problems::{LogOutput, LogRequest, ReplicatedLog};
+use quorate_threshold::Threshold;
+use quorate_threshold::voting::{
+    Acceptors, Chosen, Command, First, Index, Name, NoVoters, Proposal, Proposals, ProposalsData,
+    ReportedVotes, SlotVotes, Votes, Voting, VotingContext, VotingHandlers,
+};
 
-use crate::log::delayed_writes;
-use crate::quorum::majority;
-use alloc::string::String;
+use crate::log::{Repeated, delayed_writes};
+use crate::quorum::half;
 
 mod data;
 
-pub use data::{Command, Config, Durable, Message, Record, SlotContent, Timer, Vote};
+pub use data::{Config, Durable, Message, Record, Timer};
 
 rules! {
     PREPARE = "1a": "If no leader was heard for a while, then choose a ballot above all that you \
@@ -82,38 +88,59 @@ pub enum Role {
     Follower,
     /// The process is a candidate in Paxos phase 1. Holds the processes that have promised, and the
     /// highest-ballot vote reported for each slot.
-    Candidate(ProcessSet, BTreeMap<u64, Vote>),
+    Candidate(Votes, SlotVotes),
     /// The process is the leader. Holds the next free slot, and the acceptors of each slot that is
     /// not yet known to be chosen.
-    Leader(u64, BTreeMap<u64, ProcessSet>),
+    Leader(Index, Acceptors),
 }
+
+/// Paxos for each slot of a log.
+pub type MultiPaxos = Voting<Node>;
 
 /// A process of Multi-Paxos, which is proposer, acceptor and learner.
 #[derive(Clone, Data)]
-pub struct MultiPaxos {
+pub struct Node {
     role: Role,
     /// The process's own ballot while it leads or campaigns; otherwise that of the leader or
     /// candidate that it last followed. After a start, it is the promised ballot.
     ballot: Ballot,
     /// The entries known to be chosen, from slot 1 on.
-    chosen: Vec<SlotContent>,
+    chosen: Chosen,
     /// After a restart with a corrupted disk, the leader's next free slot, as its first reply to a
     /// catch-up request reported it; otherwise `None`. Only a mutant votes again once that slot is
     /// chosen.
-    rejoin_slot: Option<u64>,
+    rejoin_slot: Option<Index>,
 }
 
-type Cx<'a> = Context<'a, MultiPaxos>;
+type Cx<'a> = VotingContext<'a, Node>;
 
-impl MultiPaxos {
-    /// Sets the election timer to a random timeout.
-    fn reset_election_timer(&self, cx: &mut Cx<'_>) {
-        let intervals = 3..=2 + 2 * u64::from(cx.group.n);
-        cx.set_timer_between(Timer::Election, intervals, cx.config.heartbeat_interval_ticks);
+/// How many slots a message may be ahead of all that its receiver has voted in or learned.
+const GAP_MAX: u64 = 256;
+
+/// Sets the election timer to a random timeout.
+fn reset_election_timer(cx: &mut Cx<'_>) {
+    cx.set_timer_with_backoff_from(Timer::Election, 3, cx.config.heartbeat_interval_ticks);
+}
+
+/// Takes over each reported vote whose slot has none, or one in a higher ballot. That is a bug.
+fn keep_lowest(best: &mut SlotVotes, reported: &ReportedVotes) {
+    for &(slot, vote) in reported.real() {
+        let known = best.real_mut().entry(slot).or_insert(vote);
+        if vote.0 < known.0 {
+            *known = vote;
+        }
+    }
+}
+
+impl Node {
+    fn commit_index(&self) -> Index {
+        self.chosen.last_slot()
     }
 
-    fn commit_index(&self) -> u64 {
-        self.chosen.len() as u64
+    /// Returns true if a slot is far beyond all known ones. A new leader fills every gap, so such a
+    /// slot would keep it busy for ever, and its message counts as lost.
+    fn is_too_far(&self, slot: Index, cx: &Cx<'_>) -> bool {
+        slot > cx.last_voted_slot().max(self.commit_index()).plus(GAP_MAX)
     }
 
     /// Follows the leader of a ballot, and promises that ballot if it is new. So not even a restart
@@ -127,80 +154,82 @@ impl MultiPaxos {
         }
         self.role = Role::Follower;
         self.ballot = ballot;
-        self.reset_election_timer(cx);
+        reset_election_timer(cx);
     }
 
     /// Starts phase 1 with a new ballot, unless this process is only a learner.
     fn campaign(&mut self, cx: &mut Cx<'_>) {
-        self.reset_election_timer(cx);
+        reset_election_timer(cx);
         if cx.stable().learner {
             return;
         }
+
         cx.cite(PREPARE);
         self.ballot = cx.ballot_above(cx.stable().promised.max(self.ballot));
         cx.persist(Record::Promised(self.ballot));
-        self.role = Role::Candidate(ProcessSet::new(), BTreeMap::new());
+        self.role = Role::Candidate(Votes::default(), SlotVotes::default());
+
         let after = self.commit_index();
-        for other in cx.group.others(cx.me) {
-            cx.send(other, Message::Prepare(self.ballot, after));
-        }
-        let votes = accepted_after(after, cx);
-        self.on_promise(cx.me, votes, cx);
+        cx.send_to_others(Message::Prepare(self.ballot, after));
+        self.on_promise(cx.me(), &cx.log().after(after), cx);
     }
 
-    fn on_prepare(&mut self, from: Process, (ballot, after): (Ballot, u64), cx: &mut Cx<'_>) {
+    fn on_prepare(&mut self, ballot: Ballot, after: Index, cx: &mut Cx<'_>) {
         if cx.stable().learner || ballot < cx.stable().promised {
             return;
         }
+
         cx.cite(PROMISE);
         if ballot > cx.stable().promised {
             self.follow(ballot, cx);
         }
-        let votes =
-            if cx.has_mutation(REPORTS_NOTHING) { Vec::new() } else { accepted_after(after, cx) };
-        cx.send(from, Message::Promise(ballot, votes));
+        let is_silent = cx.has_mutation(REPORTS_NOTHING);
+        let votes = if is_silent { ReportedVotes::default() } else { cx.log().after(after) };
+        cx.reply(Message::Promise(ballot, Repeated(after), votes));
     }
 
-    fn on_promise(&mut self, from: Process, votes: Vec<(u64, Vote)>, cx: &mut Cx<'_>) {
+    fn on_promise(&mut self, acceptor: Name, votes: &ReportedVotes, cx: &mut Cx<'_>) {
         let Role::Candidate(promised, best) = &mut self.role else { return };
-        promised.insert(from);
-        for (slot, vote) in votes {
-            let known = best.entry(slot).or_insert_with(|| vote.clone());
-            let is_better =
-                if cx.has_mutation(LOWEST_BALLOT) { vote.0 < known.0 } else { vote.0 > known.0 };
-            if is_better {
-                *known = vote;
-            }
+        promised.add(acceptor);
+        if cx.has_mutation(LOWEST_BALLOT) {
+            keep_lowest(best, votes);
+        } else {
+            best.raise(votes);
         }
-        if promised.len() < majority(cx.group) {
-            return;
+
+        if cx.has_reached(promised, &cx.config.majority) {
+            cx.cite(ADOPT);
+            let is_ignored = cx.has_mutation(IGNORES_REPORT);
+            let best = if is_ignored { SlotVotes::default() } else { core::mem::take(best) };
+            self.become_leader(&best, cx);
         }
-        cx.cite(ADOPT);
-        if cx.has_mutation(IGNORES_REPORT) {
-            best.clear();
-        }
-        let best = core::mem::take(best);
-        let first = self.commit_index() + 1;
-        let next = best.last_key_value().map_or(first, |(slot, _)| (*slot + 1).max(first));
-        self.role = Role::Leader(next, BTreeMap::new());
+    }
+
+    /// Proposes what was reported for the open slots, and then the commands of this process.
+    fn become_leader(&mut self, best: &SlotVotes, cx: &mut Cx<'_>) {
+        let last = best.last_slot().max(self.commit_index());
+        self.role = Role::Leader(last.next(), Acceptors::default());
         cx.cancel_timer(Timer::Election);
         cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
-        for slot in first..next {
-            let entry = best.get(&slot).and_then(|(_, entry)| entry.clone());
-            self.propose(slot, entry, cx);
-        }
-        for (number, value) in self.unchosen_commands(cx) {
-            self.append(Command { client: cx.me, number, value }, cx);
-        }
+
+        cx.handle_each_slot(self, &best.filled(self.commit_index(), last), Self::accept);
+        cx.handle_each(cx.stable().own_commands.unchosen(&self.chosen, cx.me()), Message::Forward);
     }
 
-    /// Accepts `entry` in `slot` locally, and sends phase 2a to the others.
-    fn propose(&mut self, slot: u64, entry: SlotContent, cx: &mut Cx<'_>) {
-        cx.persist(Record::Accepted(self.ballot, slot, entry.clone()));
-        for other in cx.group.others(cx.me) {
-            cx.send(other, Message::Accept(self.ballot, slot, entry.clone()));
+    fn accept(&self, slot: Index, entry: Proposal) -> Message {
+        Message::Accept(self.ballot, slot, entry)
+    }
+
+    /// Accepts `entry` in `slot` locally, and sends phase 2a to the others. A leader proposes only
+    /// one entry for a slot.
+    fn propose(&mut self, slot: Index, entry: Proposal, cx: &mut Cx<'_>) {
+        if cx.log().is_in(slot, self.ballot) {
+            return;
         }
-        self.on_accepted(cx.me, slot, cx);
+
+        cx.persist(Record::Accepted(self.ballot, slot, entry));
+        cx.send_to_others(self.accept(slot, entry));
+        self.on_accepted(cx.me(), slot, cx);
     }
 
     /// Proposes `command` in the next slot, if this process is the leader and has not already
@@ -208,146 +237,119 @@ impl MultiPaxos {
     /// open one with a no-op.
     fn append(&mut self, command: Command, cx: &mut Cx<'_>) {
         let Role::Leader(next, _) = &mut self.role else { return };
-        let precedes =
-            |it: &Command| it.client == command.client && it.number == command.number - 1;
-        if command.number > 1 && !self.chosen.iter().flatten().any(precedes) {
+        if !self.chosen.has_predecessor(command) {
             return;
         }
-        let entry = Some(command);
-        let open = cx.stable().votes.range(self.chosen.len() as u64 + 1..);
-        let is_known =
-            self.chosen.contains(&entry) || open.into_iter().any(|(_, (_, one))| *one == entry);
-        if is_known && !cx.has_mutation(APPLIES_AGAIN) {
+
+        let is_open = || cx.log().contains_after(self.chosen.last_slot(), command);
+        if !cx.has_mutation(APPLIES_AGAIN) && (self.chosen.contains(command) || is_open()) {
             return;
         }
+
         cx.cite(ACCEPT);
-        let slot = *next;
-        *next += 1;
-        self.propose(slot, entry, cx);
+        let slot = core::mem::replace(next, next.next());
+        self.propose(slot, Proposal::new(command), cx);
     }
 
-    fn on_accept(
-        &mut self,
-        from: Process,
-        (ballot, slot): (Ballot, u64),
-        entry: SlotContent,
-        cx: &mut Cx<'_>,
-    ) {
-        let is_stale = ballot < cx.stable().promised;
-        if cx.stable().learner || (is_stale && !cx.has_mutation(HEEDS_SMALLER)) {
+    fn on_accept(&mut self, ballot: Ballot, slot: Index, entry: Proposal, cx: &mut Cx<'_>) {
+        let is_stale = ballot < cx.stable().promised && !cx.has_mutation(HEEDS_SMALLER);
+        if cx.stable().learner || is_stale || self.is_too_far(slot, cx) {
             return;
         }
+
         cx.cite(ACCEPTED);
-        if cx.stable().votes.get(&slot).is_none_or(|(vote_ballot, _)| *vote_ballot < ballot) {
+        if cx.log().is_below(slot, ballot) {
             cx.persist(Record::Accepted(ballot, slot, entry));
         }
         self.follow(ballot, cx);
-        cx.send(from, Message::Accepted(ballot, slot));
+        cx.reply(Message::Accepted(ballot, slot));
     }
 
-    fn on_accepted(&mut self, from: Process, slot: u64, cx: &mut Cx<'_>) {
+    fn on_accepted(&mut self, acceptor: Name, slot: Index, cx: &mut Cx<'_>) {
+        let commit = self.commit_index();
         let Role::Leader(_, accepted) = &mut self.role else { return };
-        if slot <= self.chosen.len() as u64 {
+        if slot <= commit {
             return;
         }
-        accepted.entry(slot).or_default().insert(from);
-        let quorum =
-            if cx.has_mutation(HALF_QUORUM) { majority(cx.group) - 1 } else { majority(cx.group) };
-        let is_chosen =
-            |slot: &u64| accepted.get(slot).is_some_and(|processes| processes.len() >= quorum);
-        let new: Vec<u64> = (self.chosen.len() as u64 + 1..).take_while(is_chosen).collect();
-        accepted.retain(|slot, _| !new.contains(slot));
-        for slot in &new {
+
+        accepted.add(slot, acceptor);
+        let through = if cx.has_mutation(HALF_QUORUM) {
+            cx.accepted_through(accepted, commit, &half())
+        } else {
+            cx.accepted_through(accepted, commit, &cx.config.majority)
+        };
+        if through > commit {
             cx.cite(CHOSEN);
-            let entry = cx.stable().votes.get(slot).and_then(|(_, entry)| entry.clone());
-            self.learn(entry, cx);
-        }
-        if !new.is_empty() {
+            self.learn(&cx.log().consecutive(commit, through, Some(self.ballot)), cx);
             self.send_heartbeats(cx);
         }
     }
 
-    /// Records `entry` as chosen in the next slot and applies it. A duplicate command is a no-op.
-    fn learn(&mut self, entry: SlotContent, cx: &mut Cx<'_>) {
-        let slot = self.commit_index() + 1;
-        let duplicate = entry.is_some() && self.chosen.contains(&entry);
-        cx.output(match entry.as_ref().filter(|_| !duplicate || cx.has_mutation(APPLIES_AGAIN)) {
-            None => LogOutput::Noop { slot },
-            Some(Command { client, number, value }) => LogOutput::Command {
-                slot,
-                client: *client,
-                number: u64::from(*number),
-                payload: *value,
-            },
-        });
-        self.chosen.push(entry);
+    /// Records some entries as chosen and applies them. A duplicate command is a no-op.
+    fn learn(&mut self, entries: &Proposals, cx: &mut Cx<'_>) {
+        if !cx.has_mutation(APPLIES_AGAIN) {
+            return cx.learn(&mut self.chosen, entries, self.ballot);
+        }
+
+        let (ProposalsData { after, entries }, chosen) = (entries.real(), self.chosen.real_mut());
+        let Some(known) = chosen.len().checked_sub(*after as usize) else { return };
+        for &entry in entries.iter().skip(known) {
+            chosen.push(entry);
+            let slot = chosen.len() as u64;
+            cx.output(entry.map_or(LogOutput::Noop { slot }, |command| command.to_output(slot)));
+        }
     }
 
     /// Sends a heartbeat with the commit index to all other processes.
     fn send_heartbeats(&self, cx: &mut Cx<'_>) {
-        for other in cx.group.others(cx.me) {
-            cx.send(other, Message::Heartbeat(self.ballot, self.commit_index()));
-        }
+        cx.send_to_others(Message::Heartbeat(self.ballot, self.commit_index()));
     }
 
-    fn on_heartbeat(&mut self, from: Process, ballot: Ballot, chosen: u64, cx: &mut Cx<'_>) {
-        if ballot < cx.stable().promised.max(self.ballot) {
+    fn on_heartbeat(&mut self, ballot: Ballot, chosen: Index, cx: &mut Cx<'_>) {
+        if ballot < self.ballot || ballot < cx.stable().promised {
             return;
         }
         self.follow(ballot, cx);
-        while self.commit_index() < chosen {
-            let next = cx.stable().votes.get(&(self.commit_index() + 1));
-            let Some((accepted_in, entry)) = next else { break };
-            if *accepted_in != ballot && !cx.has_mutation(ANY_BALLOT) {
-                break;
-            }
+
+        let before = self.commit_index();
+        let voted_in = if cx.has_mutation(ANY_BALLOT) { None } else { Some(ballot) };
+        self.learn(&cx.log().consecutive(before, chosen, voted_in), cx);
+        if self.commit_index() > before {
             cx.cite(FOLLOWER_COMMIT);
-            self.learn(entry.clone(), cx);
         }
+
         let needs_rejoin_slot = cx.stable().learner && self.rejoin_slot.is_none();
         if self.commit_index() < chosen || needs_rejoin_slot {
             cx.cite(CATCH_UP);
-            cx.send(from, Message::CatchUp(cx.stable().boots, self.commit_index()));
+            cx.reply(Message::CatchUp(cx.stable().boots, self.commit_index()));
         }
-        if let Some((number, value)) = self.unchosen_commands(cx).first() {
+
+        let unchosen = cx.stable().own_commands.unchosen(&self.chosen, cx.me());
+        cx.reply_for_first(&unchosen, |cx, command| {
             cx.cite(FORWARD);
-            cx.send(from, Message::Forward(*number, *value));
-        }
+            Message::Forward(command)
+        });
     }
 
-    fn on_catch_up(&self, from: Process, (boots, after): (u32, u64), cx: &mut Cx<'_>) {
+    fn on_catch_up(&self, boots: u32, after: Index, cx: &mut Cx<'_>) {
         let Role::Leader(next, _) = &self.role else { return };
-        let Some(entries) = self.chosen.get(after as usize..) else { return };
-        cx.cite(SEND_CHOSEN);
-        cx.send(from, Message::Chosen(self.ballot, boots, after, entries.to_vec(), *next));
+        if after <= self.commit_index() {
+            cx.cite(SEND_CHOSEN);
+            cx.reply(Message::Chosen(self.ballot, boots, self.chosen.after(after), *next));
+        }
     }
 
-    fn on_chosen(
-        &mut self,
-        (boots, after): (u32, u64),
-        (entries, next): (Vec<SlotContent>, u64),
-        cx: &mut Cx<'_>,
-    ) {
-        let known = self.commit_index().saturating_sub(after) as usize;
-        if after <= self.commit_index() {
-            entries.into_iter().skip(known).for_each(|entry| self.learn(entry, cx));
-        }
+    fn on_chosen(&mut self, boots: u32, entries: &Proposals, next: Index, cx: &mut Cx<'_>) {
+        self.learn(entries, cx);
         if !cx.stable().learner || boots != cx.stable().boots {
             return;
         }
+
         cx.cite(LEARNER_ONLY);
         let rejoin_slot = *self.rejoin_slot.get_or_insert(next);
         if cx.has_mutation(VOTES_AGAIN) && self.commit_index() >= rejoin_slot {
             cx.persist(Record::ResumeVoting);
         }
-    }
-
-    /// Returns this process's commands that are not known to be chosen, with their sequence
-    /// numbers.
-    fn unchosen_commands(&self, cx: &Cx<'_>) -> Vec<(u16, Value)> {
-        let all = (1..).zip(cx.stable().own_commands.iter().copied());
-        let command = |number, value| Some(Command { client: cx.me, number, value });
-        all.filter(|(number, value)| !self.chosen.contains(&command(*number, *value))).collect()
     }
 
     /// Sends heartbeats, retransmits all proposals that are not yet chosen, and proposes this
@@ -357,41 +359,26 @@ impl MultiPaxos {
         cx.cite(HEARTBEAT);
         cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         self.send_heartbeats(cx);
-        for slot in self.commit_index() + 1..*next {
-            let entry = cx.stable().votes.get(&slot).and_then(|(_, entry)| entry.clone());
-            for other in cx.group.others(cx.me) {
-                cx.send(other, Message::Accept(self.ballot, slot, entry.clone()));
-            }
-        }
-        if let Some((number, value)) = self.unchosen_commands(cx).first().copied() {
-            self.append(Command { client: cx.me, number, value }, cx);
+
+        let open = cx.log().consecutive(self.commit_index(), next.previous(), Some(self.ballot));
+        cx.send_each_slot(self, &open, Self::accept);
+        if let Some(command) = cx.stable().own_commands.unchosen(&self.chosen, cx.me()).first() {
+            cx.handle_next(Message::Forward(command));
         }
     }
 }
 
-/// Returns the acceptor's votes in all slots after `slot`.
-fn accepted_after(slot: u64, cx: &Cx<'_>) -> Vec<(u64, Vote)> {
-    let votes = cx.stable().votes.range(slot.saturating_add(1)..);
-    votes.map(|(slot, vote)| (*slot, vote.clone())).collect()
-}
-
-/// How many slots a message may be ahead of all that its receiver has voted in or learned.
-const GAP_MAX: u64 = 256;
-
-impl Protocol for MultiPaxos {
+impl VotingHandlers for Node {
     type Problem = ReplicatedLog;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;
     type Stable = Durable;
-
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
+    type Tally = NoVoters;
 
     /// Returns the initial stable state, in which the first leader's ballot is already promised.
-    fn initial_storage(config: &Config, first: FirstBallot) -> Durable {
-        Durable { promised: first.of(config.leader), ..Durable::default() }
+    fn first_storage(_: Name, first: First) -> Option<Durable> {
+        Some(Durable { promised: first.ballot(), ..Durable::default() })
     }
 
     fn ballot(&self) -> Ballot {
@@ -407,53 +394,53 @@ impl Protocol for MultiPaxos {
         if cx.stable().learner && cx.has_mutation(VOTES_AT_ONCE) {
             cx.persist(Record::ResumeVoting);
         }
-        let ballot = cx.stable().promised;
-        let mut new = Self { role: Role::Follower, ballot, chosen: Vec::new(), rejoin_slot: None };
-        if !restarted && cx.me == cx.config.leader {
-            new.role = Role::Leader(1, BTreeMap::new());
+
+        let (ballot, chosen) = (cx.stable().promised, Chosen::default());
+        let mut new = Self { role: Role::Follower, ballot, chosen, rejoin_slot: None };
+        if !restarted && cx.is_special() {
+            new.role = Role::Leader(Index::default().next(), Acceptors::default());
             cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
         } else {
-            new.reset_election_timer(cx);
+            reset_election_timer(cx);
         }
         new
     }
 
-    fn on_input(&mut self, input: LogRequest, cx: &mut Cx<'_>) {
-        let LogRequest::Write(value) = input else { return };
+    fn on_input(&mut self, value: Value, cx: &mut Cx<'_>) {
         cx.persist(Record::OwnCommand(value));
-        let number = cx.stable().own_commands.len() as u16;
-        self.append(Command { client: cx.me, number, value }, cx);
+        if let Some(command) = cx.stable().own_commands.last(cx.me()) {
+            cx.handle_next(Message::Forward(command));
+        }
     }
 
-    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
-        // A new leader fills every gap, so a slot far beyond all known ones would keep it busy for
-        // ever. Such a message counts as lost.
-        let last_voted = cx.stable().votes.last_key_value().map_or(0, |(slot, _)| *slot);
-        let horizon = last_voted.max(self.commit_index()).saturating_add(GAP_MAX);
+    fn on_message(&mut self, message: Message, cx: &mut Cx<'_>) {
+        let is_leader = matches!(self.role, Role::Leader(..));
         match message {
-            Message::Accept(_, slot, _) if slot > horizon => {}
-            Message::Promise(_, votes) if votes.iter().any(|(slot, _)| *slot > horizon) => {}
-            Message::Prepare(ballot, after) => self.on_prepare(from, (ballot, after), cx),
-            Message::Promise(ballot, votes) if ballot == self.ballot => {
-                self.on_promise(from, votes, cx);
+            Message::Prepare(ballot, after) => self.on_prepare(ballot, after, cx),
+            Message::Promise(ballot, Repeated(after), votes) if ballot == self.ballot => {
+                let is_candidate = matches!(self.role, Role::Candidate(..));
+                let has_open_slots = is_candidate && after <= self.commit_index();
+                if has_open_slots && !self.is_too_far(votes.last_slot(), cx) {
+                    self.on_promise(cx.sender(), &votes, cx);
+                }
             }
-            Message::Accept(ballot, slot, entry) => {
-                self.on_accept(from, (ballot, slot), entry, cx);
+            // Only a leader itself proposes in its ballot.
+            Message::Accept(ballot, slot, entry) if is_leader && ballot == self.ballot => {
+                self.propose(slot, entry, cx);
             }
+            Message::Accept(ballot, slot, entry) => self.on_accept(ballot, slot, entry, cx),
             Message::Accepted(ballot, slot) if ballot == self.ballot => {
-                self.on_accepted(from, slot, cx);
+                self.on_accepted(cx.sender(), slot, cx);
             }
             Message::Promise(..) | Message::Accepted(..) => {}
-            Message::Heartbeat(ballot, chosen) => self.on_heartbeat(from, ballot, chosen, cx),
-            Message::CatchUp(boots, after) => self.on_catch_up(from, (boots, after), cx),
+            Message::Heartbeat(ballot, chosen) => self.on_heartbeat(ballot, chosen, cx),
+            Message::CatchUp(boots, after) => self.on_catch_up(boots, after, cx),
             Message::Chosen(ballot, ..) if ballot < self.ballot => {}
-            Message::Chosen(ballot, boots, after, entries, next) => {
+            Message::Chosen(ballot, boots, entries, next) => {
                 self.follow(ballot, cx);
-                self.on_chosen((boots, after), (entries, next), cx);
+                self.on_chosen(boots, &entries, next, cx);
             }
-            Message::Forward(number, value) => {
-                self.append(Command { client: from, number, value }, cx);
-            }
+            Message::Forward(command) => self.append(command, cx),
         }
     }
 
@@ -496,11 +483,15 @@ impl Protocol for MultiPaxos {
         }
     }
 
+    /// A process with a damaged disk counts its boots without a bound.
+    fn is_anonymous(setup: &Setup) -> bool {
+        setup.choice(&DISKS) == Ok("kept")
+    }
+
     fn configure(setup: &Setup) -> Result<Config, String> {
         setup.check_known_with(&[DISKS], &["each"])?;
         Ok(Config {
-            domain: setup.domain,
-            leader: setup.special,
+            majority: Threshold::majority(),
             damaged: setup.choice(&DISKS)? == "damaged",
             writes_per_process: setup.number("each", 1, 0, 1 << 10)?,
             heartbeat_interval_ticks: 2 * setup.delay_ticks + 1,

@@ -3,17 +3,14 @@
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
-use core::fmt::{self, Debug};
 
-use quorate_kernel::{
-    Bits, Data, DataType, Domain, Epoch, Form, Notation, ProcessSet, Reflect, Renamed, Stable,
-    Term, Value,
-};
+use quorate_kernel::{Data, Epoch, Notation, ProcessSet, Reflect, Renamed, Stable, Term, Value};
 use quorate_threshold::Threshold;
 use quorate_threshold::voting::{
-    Command, Edit, Entries, Index, Log, Name, Outbox, Payload, ShownFlag, Slice, WithLog,
+    Command, Edit, Entries, Index, Log, Name, Outbox, Payload, Slice, WithLog,
 };
 
+use crate::log::for_proofs::{Repeated, StoredFlag};
 use crate::log::raft::ScriptedMembershipChange;
 
 /// The immutable configuration of minimal Raft.
@@ -61,44 +58,7 @@ pub struct Durable {
     pub own_commands: Outbox,
     /// True once this process has taken its role as first leader, so that it does not resume that
     /// role after a restart.
-    pub led: Led,
-}
-
-/// A flag that the first leader sets with its first record.
-#[derive(Clone, Copy, Default, Data)]
-#[data(except(Debug, Reflect, Bits))]
-pub struct Led {
-    flag: ShownFlag,
-    /// At the first leader it is equal to the flag. It is also set at the others, so a proof need
-    /// not tell them apart for long.
-    pub(super) has_record: bool,
-}
-
-impl Debug for Led {
-    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.flag.fmt(out)
-    }
-}
-
-impl Reflect for Led {
-    fn to_term(&self, form: Form) -> Term {
-        self.flag.to_term(form)
-    }
-
-    fn data_type() -> DataType {
-        bool::data_type()
-    }
-}
-
-impl Bits for Led {
-    fn bits(&self, domain: Domain) -> u32 {
-        self.flag.bits(domain)
-    }
-
-    fn flip(&mut self, bit: u32, domain: Domain) {
-        self.flag.flip(bit, domain);
-        self.has_record = *self.flag.real();
-    }
+    pub led: StoredFlag,
 }
 
 impl Durable {
@@ -154,12 +114,12 @@ impl Stable for Durable {
     type Record = Record;
 
     fn apply(&mut self, record: &Record) {
-        self.led.has_record = true;
+        self.led.note_record();
         match record {
             Record::Term(term, vote) => (self.term, self.vote) = (*term, *vote),
             Record::Log(edit) => self.log.apply(edit),
             Record::OwnCommand(value) => self.own_commands.push(*value),
-            Record::Led => self.led.flag = true.into(),
+            Record::Led => self.led.set(),
         }
     }
 
@@ -169,27 +129,17 @@ impl Stable for Durable {
 }
 
 impl WithLog for Durable {
+    type Log = Log;
+
     fn log(&self) -> &Log {
         &self.log
     }
-
-    fn record_of(edit: Edit) -> Record {
-        Record::Log(edit)
-    }
 }
 
-/// The id of a request for a vote, which the vote repeats. It lets a proof for all terms relate a
-/// vote to the log that it is for. The candidate knows it, so it takes no bits.
-#[derive(Clone, Copy, Data)]
-#[data(except(Bits))]
-pub struct Repeated(pub LogId);
-
-impl Bits for Repeated {
-    fn bits(&self, _: Domain) -> u32 {
-        0
+impl From<Edit> for Record {
+    fn from(edit: Edit) -> Self {
+        Self::Log(edit)
     }
-
-    fn flip(&mut self, _: u32, _: Domain) {}
 }
 
 /// A message of minimal Raft. The first field is the sender's term, except in `Forward`.
@@ -198,8 +148,9 @@ impl Bits for Repeated {
 pub enum Message {
     /// A candidate's request for a vote, with the id of its last log entry.
     RequestVote(Epoch, LogId),
-    /// Message that grants the sender's vote to a candidate in the given term.
-    Vote(Epoch, Repeated),
+    /// Message that grants the sender's vote to a candidate in the given term. It repeats the id of
+    /// the request, so that a proof for all terms can relate it to the log that it is for.
+    Vote(Epoch, Repeated<LogId>),
     /// AppendEntries: the new entries with the id of the preceding one, and the leader's commit
     /// index.
     Append(Epoch, Entries, Index),

@@ -8,13 +8,13 @@ use alloc::vec::Vec;
 
 use quorate_kernel::{Figure, Process, ProcessSet};
 use quorate_problems::{MembershipChange, TargetRole};
-use quorate_threshold::Threshold;
 use quorate_threshold::voting::{Index, Name, Payload, Votes};
 
 use super::{
     ANY_TERM, APPEND, CHANGE, CHANGE_BEFORE_TERM, COUNTS_TWICE, Cx, LATEST_CONFIG, Node,
     ONE_COPY_FEWER, ONE_VOTE_FEWER, Role, UNION, WHEN_APPLIED,
 };
+use crate::quorum::half;
 
 /// Returns the latest configuration up to log index `through`, with the index of its entry, or
 /// `None` if the members are fixed.
@@ -31,11 +31,6 @@ pub(super) fn is_member(through: Index, cx: &Cx<'_>) -> bool {
 /// Returns true if this process is a member of the latest configuration in its log.
 pub(super) fn is_latest_member(cx: &Cx<'_>) -> bool {
     is_member(u64::MAX.into(), cx)
-}
-
-/// Returns the threshold of the mutants that are content with one process fewer.
-fn half() -> Threshold {
-    "n/2".parse().expect("it is a formula")
 }
 
 impl Node {

@@ -30,19 +30,19 @@ use quorate_kernel::{
 use quorate_problems::{LogOutput, LogRequest, Membership, MembershipChange, ReplicatedLog};
 use quorate_threshold::Threshold;
 use quorate_threshold::voting::{
-    Entries, Entry, Index, Indices, Name, NoVoters, Payload, ShownTerm, Slice, Votes, Voting,
-    VotingContext, VotingHandlers,
+    Entries, Entry, First, Index, Indices, Name, NoVoters, Payload, ShownTerm, Slice, Votes,
+    Voting, VotingContext, VotingHandlers,
 };
 
 use self::members::{is_latest_member, is_member};
 use crate::log::raft::{ScriptedMembershipChange, changes};
-use crate::log::{SAFETY_REQUIREMENTS, safety_claims};
+use crate::log::{Repeated, SAFETY_REQUIREMENTS, safety_claims};
 
 mod data;
 mod leader;
 mod members;
 
-pub use data::{Config, Durable, Led, LogId, Message, Record, Repeated, Timer};
+pub use data::{Config, Durable, LogId, Message, Record, Timer};
 
 rules! {
     TERM = "5.1": "If a message has a later term, then store that term, clear votedFor, and become \
@@ -421,8 +421,8 @@ impl VotingHandlers for Node {
     type Tally = NoVoters;
 
     /// Returns the initial stable state, in which the process has voted for the first leader.
-    fn first_storage(leader: Name, term: Epoch) -> Option<Durable> {
-        Some(Durable { term, vote: Some(leader), ..Durable::default() })
+    fn first_storage(leader: Name, first: First) -> Option<Durable> {
+        Some(Durable { term: first.epoch(), vote: Some(leader), ..Durable::default() })
     }
 
     fn ballot(&self) -> Ballot {
@@ -451,7 +451,7 @@ impl VotingHandlers for Node {
             cx.output(LogOutput::Members { slot: 0, members });
         }
 
-        if !cx.stable().led.has_record && cx.is_special() {
+        if cx.stable().led.has_no_record() && cx.is_special() {
             cx.persist(Record::Led);
             new.role = Role::Leader(LeaderState::default());
             cx.lead(term);

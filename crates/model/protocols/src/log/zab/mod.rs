@@ -12,26 +12,28 @@
 //! promised. Here any process that times out proposes the next epoch itself. Lost messages are
 //! repaired by resending the whole log, and a late follower promises and adopts the history in one
 //! step.
+//!
+//! The handlers are anonymous, and the agreement of the logs is proved for all sizes.
 
-use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use quorate_kernel::{
-    Ballot, Bound, Claim, Context, Data, DefaultSearch, Description, Domain, Epoch, Faults,
-    FirstBallot, Group, Links, Process, ProofBounds, Protocol, Request, Setup, Timing, Value,
-    mutants, rules,
+    Ballot, Bound, Claim, Data, DefaultSearch, Description, Epoch, Faults, Group, Links,
+    ProofBounds, Request, Setup, Timing, Value, mutants, rules,
 };
-use quorate_problems::{LogOutput, LogPosition, LogRequest, ReplicatedLog};
+use quorate_problems::{LogRequest, ReplicatedLog};
+use quorate_threshold::Threshold;
+use quorate_threshold::voting::{
+    Change, Command, First, History, Index, Indices, Name, NoVoters, Reports, ShownTerm,
+    Transaction, Voting, VotingContext, VotingHandlers,
+};
 
-use super::Config;
-use super::entry::{applied_outputs, position_at, unlogged_commands};
 use crate::log::{SAFETY_REQUIREMENTS, delayed_writes, safety_claims};
-use crate::quorum::majority;
-use alloc::string::String;
 
 mod data;
 
-pub use data::{CommandEntry, Durable, Message, Record, Timer};
+pub use data::{Config, Durable, Message, Record, Timer};
 
 rules! {
     NEW_EPOCH = "l.1.1": "If the leader was not heard for a while, then suggest the next epoch.";
@@ -69,312 +71,307 @@ pub enum Role {
     Follower,
     /// A prospective leader. Holds the log received from each other process that has promised, with
     /// that log's epoch.
-    Candidate(BTreeMap<Process, (Epoch, Vec<CommandEntry>)>),
+    Candidate(Reports<History>),
     /// The leader. Holds the highest index that each follower has acknowledged.
-    Leader(BTreeMap<Process, u64>),
+    Leader(Indices),
 }
+
+/// ZooKeeper's atomic broadcast.
+pub type Zab = Voting<Node>;
 
 /// The state of a Zab process, which also acts as a client.
 #[derive(Clone, Data)]
-pub struct Zab {
+pub struct Node {
     role: Role,
-    /// The latest epoch that the process has promised.
-    epoch: Epoch,
+    /// The latest epoch that the process has promised, copied from stable storage for diagrams.
+    epoch: ShownTerm,
     /// The index up to which the log is committed and applied.
-    commit: u64,
+    commit: Index,
 }
 
-type Cx<'a> = Context<'a, Zab>;
+type Cx<'a> = VotingContext<'a, Node>;
 
-fn log_end(cx: &Cx<'_>) -> u64 {
-    cx.stable().log.len() as u64
+/// Returns the epoch in which the process takes part, which is the latest that it has promised.
+fn current_epoch(cx: &Cx<'_>) -> Epoch {
+    cx.stable().promised
 }
 
-impl Zab {
-    /// Sets the election timer to a random timeout.
-    fn reset_election_timer(cx: &mut Cx<'_>) {
-        let intervals = 3..=2 + 2 * u64::from(cx.group.n);
-        cx.set_timer_between(Timer::Election, intervals, cx.config.heartbeat_interval_ticks);
+/// Returns true if the process has adopted the history of its current epoch.
+fn is_synchronised(cx: &Cx<'_>) -> bool {
+    cx.stable().epoch >= current_epoch(cx)
+}
+
+/// Sets the election timer to a random timeout.
+fn reset_election_timer(cx: &mut Cx<'_>) {
+    cx.set_timer_with_backoff_from(Timer::Election, 3, cx.config.heartbeat_interval_ticks);
+}
+
+/// Changes the log, and records the current epoch as the log's epoch.
+fn store(change: Change, cx: &mut Cx<'_>) {
+    cx.persist(Record::Log(current_epoch(cx), change.clone()));
+    cx.report_stored(&change);
+}
+
+/// Records the current epoch as the log's epoch, and leaves the entries. Only mutants do that.
+fn store_epoch_alone(cx: &mut Cx<'_>) {
+    store(cx.log().change_into(cx.log()), cx);
+}
+
+/// Adopts `log` as the history of the current epoch, writing only the part that differs.
+fn adopt_history(log: &History, cx: &mut Cx<'_>) {
+    let begins = !is_synchronised(cx);
+    if begins && cx.has_mutation(EPOCH_FIRST) {
+        store_epoch_alone(cx);
     }
 
+    // The log of a leader only grows, so a late message of this epoch has a prefix of the log.
+    // With either bug, the log may still be that of an earlier epoch.
+    let has_bug = cx.has_mutation(EPOCH_FIRST) || cx.has_mutation(ACKS_FIRST);
+    let is_stale = || has_bug && !cx.log().real().starts_with(log.real());
+    if begins || cx.log().last_index() < log.last_index() || is_stale() {
+        store(cx.log().change_into(log), cx);
+    }
+}
+
+impl Node {
     /// Becomes a follower, and persists the promise for `epoch` if it is new.
     fn promise(&mut self, epoch: Epoch, cx: &mut Cx<'_>) {
         if matches!(self.role, Role::Leader(_)) {
             cx.cancel_timer(Timer::Heartbeat);
         }
         self.role = Role::Follower;
-        Self::reset_election_timer(cx);
-        if epoch > self.epoch {
-            self.epoch = epoch;
+        reset_election_timer(cx);
+        if epoch > current_epoch(cx) {
+            self.epoch = epoch.into();
             cx.persist(Record::Promise(epoch));
         }
+    }
+
+    /// Returns true if this process is a follower that has the history of an epoch.
+    fn follows(&self, epoch: Epoch, cx: &Cx<'_>) -> bool {
+        matches!(self.role, Role::Follower) && epoch == current_epoch(cx) && is_synchronised(cx)
     }
 
     /// Becomes a prospective leader, and sends `NewEpoch` for the next epoch.
     fn propose_epoch(&mut self, cx: &mut Cx<'_>) {
         cx.cite(NEW_EPOCH);
-        let epoch = cx.epoch_above(self.epoch);
+        let epoch = cx.epoch_above(current_epoch(cx));
         self.promise(epoch, cx);
-        self.role = Role::Candidate(BTreeMap::new());
-        cx.group.others(cx.me).for_each(|other| cx.send(other, Message::NewEpoch(self.epoch)));
+        self.role = Role::Candidate(Reports::default());
+        cx.send_to_others(Message::NewEpoch(epoch));
         self.choose_history(cx);
     }
 
-    fn on_new_epoch(&mut self, from: Process, epoch: Epoch, cx: &mut Cx<'_>) {
-        if epoch <= self.epoch {
-            return;
-        }
+    fn on_new_epoch(&mut self, epoch: Epoch, cx: &mut Cx<'_>) {
         cx.cite(PROMISE);
         self.promise(epoch, cx);
-        let Durable { epoch: log_epoch, log, .. } = cx.stable();
-        let answer = Message::AckEpoch(epoch, *log_epoch, log.clone());
-        cx.send(from, answer);
+        cx.reply(Message::AckEpoch(epoch, cx.stable().epoch, cx.log().clone()));
     }
 
     /// Once a majority has promised, adopts the most recent of their logs and becomes leader.
     fn choose_history(&mut self, cx: &mut Cx<'_>) {
-        let Role::Candidate(logs) = &self.role else { return };
-        if logs.len() + 1 < majority(cx.group) {
-            return;
-        }
+        let Role::Candidate(logs) = &mut self.role else { return };
+        let stored = Some((cx.stable().epoch, cx.log()));
+        let Some(log) = cx.latest_of_quorum(logs, stored, &cx.config.majority) else { return };
+
         cx.cite(CHOOSE);
-        let Durable { epoch, log, .. } = cx.stable();
-        let rank = |(log_epoch, log): &(Epoch, &[CommandEntry])| (*log_epoch, log.len());
-        let all = logs.values().map(|(log_epoch, log)| (*log_epoch, log.as_slice()));
-        let best = all.chain([(*epoch, log.as_slice())]).max_by_key(rank);
-        let log = best.map(|(_, log)| log.to_vec()).unwrap_or_default();
-        self.adopt_history(&log, cx);
-        self.role = Role::Leader(BTreeMap::new());
-        cx.output(LogOutput::leads(self.epoch));
+        adopt_history(&log, cx);
+        self.role = Role::Leader(Indices::default());
+        cx.lead(current_epoch(cx));
         cx.cancel_timer(Timer::Election);
         cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
-        cx.group.others(cx.me).for_each(|other| self.send_new_leader(other, cx));
-        for (number, value) in unlogged_commands(&cx.stable().own_commands, cx.me, &cx.stable().log)
-        {
-            self.append(cx.me, number, value, cx);
+        cx.send_to_each_other(self, &(), |node, (), _, cx| Some(node.new_leader(cx)));
+
+        // Each command that is appended advances the commit index too.
+        let missing = cx.stable().own_commands.missing_from(cx.log(), log.last_index(), cx.me());
+        if missing.first().is_none() {
+            self.advance_commit(cx);
         }
-        self.advance_commit(cx);
+        cx.handle_each(missing, Message::Request);
     }
 
-    /// Adopts `log` as the history of the current epoch, writing only the part that differs.
-    fn adopt_history(&self, log: &[CommandEntry], cx: &mut Cx<'_>) {
-        let Durable { epoch, log: own, .. } = cx.stable();
-        let begins = *epoch < self.epoch;
-        let same = own.iter().zip(log).take_while(|(own, new)| own == new).count();
-        if begins && cx.has_mutation(EPOCH_FIRST) {
-            self.replace_entries(log_end(cx), &[], cx);
-        }
-        if begins || same < log.len() {
-            self.replace_entries(same as u64, &log[same..], cx);
-        }
-    }
-
-    /// Replaces all log entries after index `after` with `entries`, and records the current epoch
-    /// as the log's epoch.
-    fn replace_entries(&self, after: u64, entries: &[CommandEntry], cx: &mut Cx<'_>) {
-        let position = position_at(after, &cx.stable().log);
-        cx.persist(Record::Log(self.epoch, after, entries.to_vec()));
-        cx.output(LogOutput::Stored {
-            after: position,
-            entries: entries.iter().map(CommandEntry::summary).collect(),
-        });
-    }
-
-    fn send_new_leader(&self, to: Process, cx: &mut Cx<'_>) {
+    fn new_leader(&self, cx: &Cx<'_>) -> Message {
         cx.cite(NEW_LEADER);
-        cx.send(to, Message::NewLeader(self.epoch, cx.stable().log.clone(), self.commit));
+        Message::NewLeader(current_epoch(cx), cx.log().clone(), self.commit)
     }
 
-    fn on_new_leader(
-        &mut self,
-        from: Process,
-        epoch: Epoch,
-        (log, commit): (&[CommandEntry], u64),
-        cx: &mut Cx<'_>,
-    ) {
+    fn on_new_leader(&mut self, epoch: Epoch, log: &History, commit: Index, cx: &mut Cx<'_>) {
         cx.cite(ADOPT_HISTORY);
         self.promise(epoch, cx);
-        if cx.has_mutation(ACKS_FIRST) && cx.stable().epoch < epoch {
-            self.replace_entries(log_end(cx), &[], cx);
-            return cx.send(from, Message::Ack(epoch, log.len() as u64));
+        if cx.has_mutation(ACKS_FIRST) && !is_synchronised(cx) {
+            store_epoch_alone(cx);
+            return cx.reply(Message::Ack(epoch, log.last_index()));
         }
-        self.adopt_history(log, cx);
-        cx.send(from, Message::Ack(epoch, log_end(cx)));
+
+        adopt_history(log, cx);
+        cx.reply(Message::Ack(epoch, cx.log().last_index()));
         self.commit_through(commit, cx);
     }
 
     /// Appends and proposes a command, if this process is the leader and the command is not a
     /// duplicate.
-    fn append(&mut self, client: Process, number: u16, value: Value, cx: &mut Cx<'_>) {
-        let has = |entry: &CommandEntry| (entry.client, entry.number) == (client, number);
-        if !matches!(self.role, Role::Leader(_)) || cx.stable().log.iter().any(has) {
+    fn append(&mut self, command: Command, cx: &mut Cx<'_>) {
+        if !matches!(self.role, Role::Leader(_)) || cx.log().contains(command) {
             return;
         }
+
+        let (epoch, index) = (current_epoch(cx), cx.log().last_index().next());
+        let entry = Transaction::new(epoch, command);
+        let Some(change) = cx.log().appending(index, entry) else { return };
         cx.cite(PROPOSE);
-        let entry = CommandEntry { term: self.epoch, client, number, value };
-        self.replace_entries(log_end(cx), core::slice::from_ref(&entry), cx);
-        let propose = Message::Propose(self.epoch, log_end(cx), entry, self.commit);
-        cx.group.others(cx.me).for_each(|other| cx.send(other, propose.clone()));
+        store(change, cx);
+        cx.send_to_others(Message::Propose(epoch, index, entry, self.commit));
         self.advance_commit(cx);
     }
 
-    fn on_propose(&mut self, from: Process, (index, entry): (u64, CommandEntry), cx: &mut Cx<'_>) {
+    fn on_propose(index: Index, entry: Transaction, cx: &mut Cx<'_>) {
         // Ignore a proposal after a gap. The next heartbeat resends the whole log.
-        if cx.stable().epoch < self.epoch || log_end(cx) + 1 < index {
+        if cx.log().last_index().next() < index {
             return;
         }
+
         cx.cite(STORE);
-        if log_end(cx) < index {
-            self.replace_entries(log_end(cx), &[entry], cx);
+        if let Some(change) = cx.log().appending(index, entry) {
+            store(change, cx);
         }
-        cx.send(from, Message::Ack(self.epoch, log_end(cx)));
+        cx.reply(Message::Ack(current_epoch(cx), cx.log().last_index()));
     }
 
-    fn on_ack(&mut self, from: Process, through: u64, cx: &mut Cx<'_>) {
+    fn on_ack(&mut self, through: Index, cx: &mut Cx<'_>) {
         let Role::Leader(confirmed) = &mut self.role else { return };
-        let known = confirmed.entry(from).or_default();
-        *known = through.max(*known);
+        confirmed.raise(cx.sender(), through);
         self.advance_commit(cx);
     }
 
     /// Commits all entries that a majority has.
     fn advance_commit(&mut self, cx: &mut Cx<'_>) {
-        let Role::Leader(confirmed) = &self.role else { return };
-        let has = |index: &u64| {
-            1 + confirmed.values().filter(|through| *through >= index).count() >= majority(cx.group)
-        };
-        if let Some(through) = (self.commit + 1..=log_end(cx)).rev().find(has) {
+        let Role::Leader(confirmed) = &mut self.role else { return };
+        let through = cx.reached_by(confirmed, &cx.config.majority);
+        if self.commit_through(through, cx) {
             cx.cite(COMMIT);
-            self.commit_through(through, cx);
         }
     }
 
     /// Raises the commit index to `index`, at most to the end of the log, and applies the entries.
-    fn commit_through(&mut self, index: u64, cx: &mut Cx<'_>) {
-        let index = index.min(log_end(cx));
+    /// Returns false if there are none.
+    fn commit_through(&mut self, index: Index, cx: &mut Cx<'_>) -> bool {
+        let index = index.min(cx.log().last_index());
         if index <= self.commit {
-            return;
+            return false;
         }
-        let through = position_at(index, &cx.stable().log);
-        cx.output(LogOutput::committed(self.epoch, through));
-        let from = core::mem::replace(&mut self.commit, index);
-        cx.output_all(|stable| applied_outputs(&stable.log, from, index));
+
+        cx.commit(current_epoch(cx), index);
+        cx.apply(self.commit, index);
+        self.commit = index;
+        true
     }
 
     /// Sends the commit index to up-to-date followers, and the whole log to the others.
     fn on_heartbeat_due(&self, cx: &mut Cx<'_>) {
-        let Role::Leader(confirmed) = &self.role else { return };
-        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
-        for other in cx.group.others(cx.me) {
-            match confirmed.get(&other) {
-                Some(through) if *through == log_end(cx) => {
-                    cx.send(other, Message::Commit(self.epoch, self.commit));
-                }
-                _ => self.send_new_leader(other, cx),
-            }
+        if !matches!(self.role, Role::Leader(_)) {
+            return;
         }
+
+        cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
+        cx.send_to_each_other(self, &(), |node, (), other, cx| {
+            let Role::Leader(confirmed) = &node.role else { return None };
+            if confirmed.has(other) && confirmed.get(other) == cx.log().last_index() {
+                return Some(Message::Commit(current_epoch(cx), node.commit));
+            }
+            Some(node.new_leader(cx))
+        });
     }
 
     /// Handles the leader's commit index at a follower, and forwards the first unlogged command.
-    fn on_commit(&mut self, from: Process, commit: u64, cx: &mut Cx<'_>) {
-        if cx.stable().epoch < self.epoch {
-            return;
-        }
-        Self::reset_election_timer(cx);
-        if commit > self.commit && log_end(cx) > self.commit {
+    fn on_commit(&mut self, commit: Index, cx: &mut Cx<'_>) {
+        reset_election_timer(cx);
+        if self.commit_through(commit, cx) {
             cx.cite(FOLLOWER_COMMIT);
-            self.commit_through(commit, cx);
         }
-        let Durable { own_commands: own, log, .. } = cx.stable();
-        if let Some((number, value)) = unlogged_commands(own, cx.me, log).first().copied() {
+
+        let last = cx.log().last_index();
+        let missing = cx.stable().own_commands.missing_from(cx.log(), last, cx.me());
+        cx.reply_for_first(&missing, |cx, command| {
             cx.cite(REQUEST);
-            cx.send(from, Message::Request(number, value));
-        }
+            Message::Request(command)
+        });
     }
 }
 
-impl Protocol for Zab {
+impl VotingHandlers for Node {
     type Problem = ReplicatedLog;
     type Config = Config;
     type Message = Message;
     type Timer = Timer;
     type Stable = Durable;
+    type Tally = NoVoters;
 
     const HAS_OBSOLETE_MESSAGES: bool = true;
 
-    fn domain(config: &Config) -> Domain {
-        config.domain
-    }
-
     /// Returns the initial stable state: epoch 1 with an empty log.
-    fn initial_storage(_: &Config, first: FirstBallot) -> Durable {
+    fn first_storage(_: Name, first: First) -> Option<Durable> {
         let epoch = first.epoch();
-        Durable { promised: epoch, epoch, ..Durable::default() }
+        Some(Durable { promised: epoch, epoch, ..Durable::default() })
     }
 
     fn ballot(&self) -> Ballot {
-        self.epoch.into()
+        (*self.epoch.real()).into()
     }
 
     fn start(cx: &mut Cx<'_>) -> Self {
-        let Durable { promised, log, own_commands: own, has_promised, .. } = cx.stable();
-        let mut new = Self { role: Role::Follower, epoch: *promised, commit: 0 };
-        let (is_empty, is_first) = (log.is_empty(), own.is_empty() && !has_promised);
-        if !is_empty {
-            let lines = log.iter().map(CommandEntry::summary).collect();
-            cx.output(LogOutput::Stored { after: LogPosition::default(), entries: lines });
-        } else if is_first && cx.me == cx.config.first_leader {
-            new.role = Role::Leader(BTreeMap::new());
-            cx.output(LogOutput::leads(new.epoch));
+        let epoch = current_epoch(cx);
+        let mut new = Self { role: Role::Follower, epoch: epoch.into(), commit: Index::default() };
+        if cx.stable().has_promised.has_no_record() && cx.is_special() {
+            new.role = Role::Leader(Indices::default());
+            cx.lead(epoch);
             cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
-            return new;
+        } else {
+            reset_election_timer(cx);
         }
-        Self::reset_election_timer(cx);
         new
     }
 
-    fn on_input(&mut self, input: LogRequest, cx: &mut Cx<'_>) {
-        let LogRequest::Write(value) = input else { return };
+    fn on_input(&mut self, value: Value, cx: &mut Cx<'_>) {
         cx.persist(Record::OwnCommand(value));
-        let number = cx.stable().own_commands.len() as u16;
-        self.append(cx.me, number, value, cx);
+        if let Some(command) = cx.stable().own_commands.last(cx.me()) {
+            cx.handle_next(Message::Request(command));
+        }
     }
 
-    fn on_message(&mut self, from: Process, message: Message, cx: &mut Cx<'_>) {
+    fn on_message(&mut self, message: Message, cx: &mut Cx<'_>) {
+        let current = current_epoch(cx);
         match message {
-            Message::NewEpoch(epoch) => self.on_new_epoch(from, epoch, cx),
-            Message::AckEpoch(epoch, log_epoch, log) if epoch == self.epoch => {
+            Message::NewEpoch(epoch) if epoch > current => self.on_new_epoch(epoch, cx),
+            Message::AckEpoch(epoch, log_epoch, log) if epoch == current => {
                 if let Role::Candidate(logs) = &mut self.role {
-                    logs.insert(from, (log_epoch, log));
+                    logs.add(cx.sender(), log_epoch, log);
                     self.choose_history(cx);
                 }
             }
-            Message::NewLeader(epoch, log, commit) if epoch >= self.epoch => {
-                self.on_new_leader(from, epoch, (&log, commit), cx);
+            Message::NewLeader(epoch, log, commit) if epoch >= current => {
+                self.on_new_leader(epoch, &log, commit, cx);
             }
-            Message::Propose(epoch, index, entry, commit) if epoch == self.epoch => {
-                self.on_propose(from, (index, entry), cx);
-                self.on_commit(from, commit, cx);
+            Message::Propose(epoch, index, entry, commit) if self.follows(epoch, cx) => {
+                Self::on_propose(index, entry, cx);
+                self.on_commit(commit, cx);
             }
-            Message::Ack(epoch, through) if epoch == self.epoch => self.on_ack(from, through, cx),
-            Message::Commit(epoch, commit) if epoch == self.epoch => {
-                self.on_commit(from, commit, cx);
-            }
-            Message::Request(number, value) => self.append(from, number, value, cx),
+            Message::Ack(epoch, through) if epoch == current => self.on_ack(through, cx),
+            Message::Commit(epoch, commit) if self.follows(epoch, cx) => self.on_commit(commit, cx),
+            Message::Request(command) => self.append(command, cx),
             _ => {}
         }
     }
 
     /// Returns true for a message from an earlier epoch, or for one of the current epoch that the
     /// receiver no longer awaits.
-    fn is_obsolete(&self, from: Process, message: &Message) -> bool {
+    fn is_obsolete(&self, from: Name, message: &Message) -> bool {
         let (epoch, counts) = match message {
             Message::Request(..) => return false,
             Message::NewEpoch(epoch) => (epoch, false),
             Message::AckEpoch(epoch, ..) => (epoch, matches!(self.role, Role::Candidate(_))),
             Message::Ack(epoch, through) => match &self.role {
                 Role::Leader(confirmed) => {
-                    (epoch, confirmed.get(&from).is_none_or(|known| known < through))
+                    (epoch, !confirmed.has(from) || confirmed.get(from) < *through)
                 }
                 _ => (epoch, false),
             },
@@ -382,7 +379,7 @@ impl Protocol for Zab {
             | Message::Propose(epoch, ..)
             | Message::Commit(epoch, _) => (epoch, true),
         };
-        *epoch < self.epoch || (*epoch == self.epoch && !counts)
+        epoch < self.epoch.real() || (epoch == self.epoch.real() && !counts)
     }
 
     fn on_timer(&mut self, timer: Timer, cx: &mut Cx<'_>) {
@@ -428,7 +425,12 @@ impl Protocol for Zab {
     }
 
     fn configure(setup: &Setup) -> Result<Config, String> {
-        Config::new(setup)
+        setup.check_known_with(&[], &["each"])?;
+        Ok(Config {
+            majority: Threshold::majority(),
+            writes_per_process: setup.number("each", 1, 0, 1 << 10)?,
+            heartbeat_interval_ticks: 2 * setup.delay_ticks + 1,
+        })
     }
 
     fn requests(
