@@ -19,7 +19,7 @@ use crate::all_sizes::question::AllSizesQuestion;
 use crate::all_sizes::{ballots, certificate_file, thresholds};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Evidence, Stop};
-use crate::experiment::{Experiment, OPEN_THRESHOLD};
+use crate::experiment::{Experiment, OPEN_THRESHOLD, Required};
 use crate::note::Note;
 use crate::question::{Files, Question, Size};
 use crate::work::Work;
