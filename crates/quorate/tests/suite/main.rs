@@ -23,5 +23,6 @@ mod plan;
 mod raft_for_all_sizes;
 mod rotation;
 mod saturation;
+mod slots_for_all_sizes;
 mod termination;
 mod unfinished;

@@ -32,6 +32,8 @@ mod replica;
 mod reports;
 mod roles;
 mod slot_context;
+#[cfg(test)]
+mod slot_tests;
 mod slots;
 mod step;
 mod symbols;
