@@ -454,6 +454,10 @@ pub enum Note {
     // These notes are about a proof for every n and f.
     #[display("It is also proved for {sizes}{}.", except_for(except))]
     AlsoProved { sizes: Sizes, except: Vec<&'static str> },
+    #[display("{}", with_first_line_wrapped(&format!(
+        "For {sizes}, a theorem proves {}.", names.join(", ")
+    )))]
+    PartlyProved { sizes: Sizes, names: Vec<&'static str> },
     #[display("Other values of n and f may fail: there is no proof for {_0}.")]
     OtherSizeMayBreak(Sizes, Box<Question>),
     #[display(
@@ -655,6 +659,7 @@ impl Note {
             | Self::OtherSizeMayBreak(..)
             | Self::OnlyQuorums
             | Self::FixedMembers
+            | Self::PartlyProved { .. }
             | Self::NoProofOfSizes { .. }
             | Self::SaveFailed(..)
             | Self::NoCertificate(_)

@@ -194,6 +194,7 @@ impl<'a> Attempt<'a> {
         let mut required = experiment.requirements()?.required;
         let is_termination_optional = experiment.question.subject.require.is_empty()
             && covers_termination(experiment)
+            && descriptor.ballot_settings.is_empty()
             && required.iter().all(|required| required.name != TERMINATION);
         if is_termination_optional {
             let named = experiment.with(experiment.question.clone().require(TERMINATION))?;

@@ -127,8 +127,9 @@ impl<'e> Grounds<'_, 'e> {
             evidence.vacuity(required).is_none()
                 && proves_within_bounds(self.asked, evidence, required, finding)
         });
-        // A proof for all ballots is worth more than any other, and otherwise the latest is widest.
-        within_bounds.min_by_key(|(evidence, _)| evidence.ballots().is_none()).and_then(as_proof)
+        // A theorem is worth most, and then a proof for all ballots. Otherwise the latest is widest.
+        let rank = |found: &Evidence| (found.theorem().is_none(), found.ballots().is_none());
+        within_bounds.min_by_key(|(evidence, _)| rank(evidence)).and_then(as_proof)
     }
 
     /// Returns the status of a requirement that has no counterexample, and what it rests on.

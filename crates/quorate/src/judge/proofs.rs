@@ -121,6 +121,14 @@ pub(super) fn proves_within_bounds(
         return false;
     }
 
+    // A theorem has no bounds, but may need the settings that the protocol declares for a proof.
+    if evidence.theorem().is_some() {
+        let gaps = covered.gaps(&sufficient_scope(asked, evidence));
+        let is_setting = |gap: &Gap| matches!(gap, Gap::Setting(..));
+        return is_same_subject(asked, evidence)
+            && gaps.iter().all(|gap| is_setting(gap) && is_left_to_the_plan(asked, gap));
+    }
+
     let may_have_bounds = match asked.task {
         Task::AllSizes => false,
         Task::AllBallots => evidence.ballots().is_some(),
@@ -153,7 +161,9 @@ pub(crate) fn needs_proof<'e>(
         findings.any(|(required, finding)| !is_no_panic(required.name) && finding.holds())
     };
     let mut proofs = Vec::from_iter(evidence);
-    proofs.retain(|found| found.ballots().is_some() || found.theorem().is_some());
+    let is_of_ballots =
+        |found: &Evidence| asked.task == Task::AllBallots && found.ballots().is_some();
+    proofs.retain(|found| is_of_ballots(found) || found.theorem().is_some());
     let is_of_quorums =
         |found: &&Evidence| found.theorem().is_some_and(|theorem| theorem.is_of_quorums);
     if proofs.iter().any(is_of_quorums) {

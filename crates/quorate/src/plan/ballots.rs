@@ -245,8 +245,20 @@ pub(super) fn set_for_ballots(asked: &Experiment, question: &mut Question) {
 
 /// Does the work of [`prove`] for all requirements but termination.
 fn prove_safety(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Ending> {
-    let has_ballots = scheduler.ledger.evidence.iter().any(has_new_ballot);
+    // A theorem with the declared settings does not settle the question, but neither could this.
+    let has_theorem = |name: &&str| {
+        let mut theorems =
+            scheduler.ledger.evidence.iter().filter(|found| found.theorem().is_some());
+        theorems.any(|theorem| theorem.finding(name).is_some_and(Finding::holds))
+    };
+    let mut provable = NetworkRunner::new(asked)?.provable_by_ballots();
+    provable.retain(|name| !is_no_panic(name));
+    let has_settings = !asked.descriptor.ballot_settings.is_empty();
+    if has_settings && !provable.is_empty() && provable.iter().all(has_theorem) {
+        return Ok(Ending::Done);
+    }
 
+    let has_ballots = scheduler.ledger.evidence.iter().any(has_new_ballot);
     let ending = if let Some(obstacle) = NetworkRunner::new(asked)?.ballot_obstacle() {
         Ending::NoSearch(obstacle)
     } else if !has_ballots {

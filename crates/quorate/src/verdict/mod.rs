@@ -36,6 +36,7 @@ mod summary;
 use std::sync::Arc;
 
 use quorate_catalogue::capabilities::Origin;
+use quorate_kernel::any::is_no_panic;
 use quorate_kernel::{Claim, Group, Problem as _, Process, Timing};
 use quorate_problems::Consensus;
 use quorate_simulator::RunPlan;
@@ -334,7 +335,16 @@ impl Report {
             except.retain(|name| {
                 proofs.iter().filter(is_theorem).all(|proof| proof.required.name != *name)
             });
-            self.notes.push(Note::AlsoProved { sizes, except });
+
+            // Beside the bounds of other proofs, the theorem is what a reader would not expect.
+            let mut names =
+                Vec::from_iter(proofs.iter().filter(is_theorem).map(|proof| proof.required.name));
+            names.retain(|name| !is_no_panic(name));
+            self.notes.push(if self.extent.bounds.is_empty() || names.is_empty() {
+                Note::AlsoProved { sizes, except }
+            } else {
+                Note::PartlyProved { sizes, names }
+            });
         }
     }
 

@@ -118,7 +118,8 @@ impl Server {
         // It leaves out a slot for which a vote is reported.
         if best.is_below(slot, Ballot::default()) || has("ignores-reports", cx) {
             let command = Command::default();
-            let entry = if cx.choose(2) == 0 { Proposal::new(command) } else { Proposal::default() };
+            let entry =
+                if cx.choose(2) == 0 { Proposal::new(command) } else { Proposal::default() };
             if cx.log().is_below(slot, ballot) || has("stays-in-slot", cx) {
                 cx.persist(Record::Vote(ballot, slot, entry));
                 cx.broadcast((ballot, Rpc::Accept(slot, entry)));
@@ -129,7 +130,8 @@ impl Server {
     fn count(&mut self, slot: Index, cx: &mut Cx<'_>) {
         let Role::Leader(_, _, acceptors) = &mut self.role else { return };
         let (ballot, before) = (cx.stable().promised, self.chosen.last_slot());
-        acceptors.add(if has("counts-for-next-slot", cx) { slot.next() } else { slot }, cx.sender());
+        acceptors
+            .add(if has("counts-for-next-slot", cx) { slot.next() } else { slot }, cx.sender());
 
         let mut through = cx.accepted_through(acceptors, before, &quorum("chooses-with-half", cx));
         if has("learns-one-more", cx) {
@@ -265,8 +267,11 @@ fn is_variant_proved(variant: &str) -> std::result::Result<bool, String> {
 
 #[test]
 fn each_port_is_proved_for_all_sizes() -> Result<()> {
-    let ports =
-        [("chandra-toueg", "agreement"), ("multi-paxos", "log-agreement"), ("zab", "log-agreement")];
+    let ports = [
+        ("chandra-toueg", "agreement"),
+        ("multi-paxos", "log-agreement"),
+        ("zab", "log-agreement"),
+    ];
     for (name, requirement) in &ports[..quorate_seeds::size(1, ports.len())] {
         let question = Question::default().protocol(*name).require(*requirement).all_sizes();
         let verdict = quorate::check(catalogue(), &question)?;

@@ -35,7 +35,7 @@ pub fn ballot_names(below: usize, has_c: bool, above: usize) -> Vec<&'static str
 pub const AGREEMENT: [&str; 3] = ["agreement", "uniform-agreement", "irrevocability"];
 
 /// The requirements that hold if only proposed values are decided.
-pub const VALIDITY: [&str; 1] = ["validity-proposed"];
+pub const VALIDITY: [&str; 2] = ["validity-proposed", "validity-all"];
 
 /// The requirement that majorities vote for at most one value.
 pub const ONE_VALUE_CHOSEN: &str = "one-value-chosen";

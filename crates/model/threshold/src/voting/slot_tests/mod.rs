@@ -10,8 +10,8 @@ use core::cell::OnceCell;
 
 use quorate_kernel::engine::{self, HandlerEvent, epoch_of};
 use quorate_kernel::{
-    Annotations, Data, Domain, Effects, FirstChoice, Group, Mutation, Process, ProcessSet, Protocol,
-    Setup, Stable, Value,
+    Annotations, Data, Domain, Effects, FirstChoice, Group, Mutation, Process, ProcessSet,
+    Protocol, Setup, Stable, Value,
 };
 use quorate_problems::{LogOutput, ReplicatedLog};
 use rand_core::SeedableRng;
@@ -305,9 +305,11 @@ fn check<H: Probe>(program: &[u8], before: &Operands, slot: Slot, classes: &Oper
                 _ => false,
             })
         };
-        let has_members = slot.members(&after).iter().zip(&members).all(|(real, followed)| {
-            real.iter().all(|member| followed.contains(member))
-        });
+        let has_members = slot
+            .members(&after)
+            .iter()
+            .zip(&members)
+            .all(|(real, followed)| real.iter().all(|member| followed.contains(member)));
 
         let classes: Operands = recorder.disks.last().expect("it has a record").clone().into();
         let is_spent = meaning(&classes.reports) == symbols::Meaning::Unknown;

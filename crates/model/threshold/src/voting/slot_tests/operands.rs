@@ -88,8 +88,8 @@ impl Random {
     }
 
     pub(super) fn operands(&mut self) -> Operands {
-        let reports =
-            self.some(3, |random| (random.process(), (epoch_of(random.ballot()), random.history())));
+        let reports = self
+            .some(3, |random| (random.process(), (epoch_of(random.ballot()), random.history())));
         let acceptors = self.some(6, |random| {
             (1 + random.below(4), ProcessSet::from_iter(random.some(4, Self::process)))
         });
@@ -99,7 +99,8 @@ impl Random {
             index: self.below(6).into(),
             other_index: self.below(6).into(),
             ballot: self.ballot(),
-            command: Submission { value: Value(self.below(2) as u16), ..Submission::default() }.into(),
+            command: Submission { value: Value(self.below(2) as u16), ..Submission::default() }
+                .into(),
             truths: Vec::new(),
             history: self.history(),
             other_history: self.history(),
@@ -109,7 +110,8 @@ impl Random {
             votes: self.votes().into(),
             reported: Vec::from_iter(self.votes()).into(),
             proposal: self.item().into(),
-            proposals: ProposalsData { after: self.below(4), entries: self.some(4, Self::item) }.into(),
+            proposals: ProposalsData { after: self.below(4), entries: self.some(4, Self::item) }
+                .into(),
             chosen: self.some(3, Self::item).into(),
             acceptors: BTreeMap::from_iter(acceptors).into(),
         }
@@ -117,7 +119,8 @@ impl Random {
 }
 
 fn place(number: u64, mark: u64) -> Place {
-    [Place::Below, Place::At, Place::Above][usize::from(number >= mark) + usize::from(number > mark)]
+    [Place::Below, Place::At, Place::Above]
+        [usize::from(number >= mark) + usize::from(number > mark)]
 }
 
 fn place_of(ballot: impl Into<Ballot>) -> Place {
@@ -212,7 +215,11 @@ impl Slot {
             reported: Opaque::of(reported),
             proposal: Opaque::of(proposal),
             proposals: Opaque::of(proposals),
-            chosen: Opaque::of(Meaning::Slot(if is_chosen { Held::Applied } else { Held::Nothing })),
+            chosen: Opaque::of(Meaning::Slot(if is_chosen {
+                Held::Applied
+            } else {
+                Held::Nothing
+            })),
             acceptors: Opaque::of(Meaning::Register(ACCEPTORS)),
         }
     }
@@ -245,9 +252,7 @@ impl Slot {
             }
             _ => includes(given, exact),
         };
-        let has_history = |class: &History, real: &History| {
-            matches!(meaning(class), Meaning::History(held, _) if held == self.history(real))
-        };
+        let has_history = |class: &History, real: &History| matches!(meaning(class), Meaning::History(held, _) if held == self.history(real));
         let has_latest = match meaning(&classes.reports) {
             Meaning::Reports(_, place) => {
                 let latest = classes.reports.real.values().map(|(_, history)| meaning(history));
