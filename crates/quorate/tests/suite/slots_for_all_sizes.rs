@@ -6,8 +6,8 @@ use quorate::prelude::*;
 use quorate::threshold::theorem::{FaultKind, Resilience, Sizes, Theorem};
 use quorate::threshold::voting::machine::Machine;
 use quorate::threshold::voting::{
-    Acceptors, AnonymousCode, Chosen, Command, History, Index, NoVoters, Proposal, ReportedVotes,
-    Reports, SlotVotes, Votes, WithLog,
+    Acceptors, AnonymousCode, Chosen, Command, History, Index, Name, NoVoters, Proposal,
+    ReportedVotes, Reports, SlotVotes, Votes, WithLog,
 };
 use quorate_all_sizes::marked::{self, Obstacle, Prover};
 use quorate_built_in::catalogue;
@@ -31,12 +31,15 @@ enum Role {
 struct Disk {
     promised: Ballot,
     votes: SlotVotes,
+    /// Only one variant stores this.
+    chosen: Chosen,
 }
 
 #[derive(Clone, Data)]
 enum Record {
     Promise(Ballot),
     Vote(Ballot, Index, Proposal),
+    Chosen(Chosen),
 }
 
 impl Stable for Disk {
@@ -46,6 +49,7 @@ impl Stable for Disk {
         match *record {
             Record::Promise(ballot) => self.promised = ballot,
             Record::Vote(ballot, slot, entry) => self.votes.insert(slot, ballot, entry),
+            Record::Chosen(ref chosen) => self.chosen = chosen.clone(),
         }
     }
 }
@@ -86,6 +90,7 @@ impl Server {
         match cx.config.0.first().map_or("", String::as_str) {
             "reads-votes" => _ = cx.log().real(),
             "compares-votes" => _ = *cx.log() == SlotVotes::default(),
+            "fills-all-slots" => _ = cx.log().filled(Index::default(), u64::MAX.into()),
             "names-a-leader" => _ = cx.leader_of(Epoch::default()),
             "needs-context" => cx.with_real_context(|_| {}),
             "changes-another-history" => {
@@ -138,6 +143,10 @@ impl Server {
             through = through.next();
         }
         cx.learn(&mut self.chosen, &cx.log().consecutive(before, through, Some(ballot)), ballot);
+        if has("stores-chosen-first", cx) {
+            cx.persist(Record::Chosen(self.chosen.clone()));
+            cx.persist(Record::Promise(ballot));
+        }
     }
 }
 
@@ -224,6 +233,61 @@ impl VotingHandlers for Server {
     }
 }
 
+/// A coordinator that has no first phase, and so may propose another value than one that is decided.
+#[derive(Clone, Data)]
+struct Coordinator {
+    round: Epoch,
+    proposal: Option<(Value, Votes)>,
+}
+
+#[derive(Clone, Data)]
+enum Call {
+    Propose(Epoch),
+    /// It names the leader of its round, which nobody reads.
+    Ack(Epoch, Name),
+}
+
+impl VotingHandlers for Coordinator {
+    type Problem = Consensus;
+    type Message = Call;
+    type Config = Variant;
+    type Timer = ();
+    type Stable = ();
+    type Tally = NoVoters;
+
+    fn configure(setup: &Setup) -> std::result::Result<Variant, String> {
+        Server::configure(setup)
+    }
+
+    fn start(_: &mut VotingContext<'_, Self>) -> Self {
+        Self { round: Epoch::default(), proposal: None }
+    }
+
+    fn on_input(&mut self, value: Value, cx: &mut VotingContext<'_, Self>) {
+        self.round = cx.epoch_above(self.round);
+        if cx.leader_of(self.round) == cx.me() {
+            self.proposal = Some((value, Votes::default()));
+            cx.broadcast(Call::Propose(self.round));
+        }
+    }
+
+    fn on_message(&mut self, message: Call, cx: &mut VotingContext<'_, Self>) {
+        match (message, &mut self.proposal) {
+            (Call::Propose(round), _) => {
+                let leader = cx.leader_of(round);
+                cx.reply(Call::Ack(round, leader));
+            }
+            (Call::Ack(round, _), Some((value, acks))) if round == self.round => {
+                acks.add(cx.sender());
+                if cx.has_reached(acks, &Threshold::majority()) {
+                    cx.output(*value);
+                }
+            }
+            (Call::Ack(..), _) => {}
+        }
+    }
+}
+
 fn theorem(requirement: &str, has_restarts: bool) -> Theorem {
     Theorem {
         requirements: vec![requirement.into()],
@@ -273,7 +337,7 @@ fn each_port_is_proved_for_all_sizes() -> Result<()> {
         ("zab", "log-agreement"),
     ];
     for (name, requirement) in &ports[..quorate_seeds::size(1, ports.len())] {
-        let question = Question::default().protocol(*name).require(*requirement).all_sizes();
+        let question = Question::default().protocol(name).require(requirement).all_sizes();
         let verdict = quorate::check(catalogue(), &question)?;
 
         assert_eq!(verdict.outcome, Outcome::Proved, "{verdict}");
@@ -315,10 +379,19 @@ fn the_prover_and_the_verifier_accept_a_small_multi_paxos_and_none_of_its_bugs()
 }
 
 #[test]
+fn the_name_of_a_leader_in_a_message_hides_no_decision() {
+    let code = AnonymousCode::of::<Voting<Coordinator>>();
+    let mut machine = machine(&code, ("variant", ""), Mutation::None);
+    assert_eq!(is_proved(&mut *machine, theorem("agreement", false)), Ok(false));
+}
+
+#[test]
 fn what_a_proof_of_one_slot_cannot_follow_is_refused() {
     for (variant, reason) in [
         ("reads-votes", "of slots_for_all_sizes.rs looks into votes by slot"),
         ("compares-votes", "compares votes by slot"),
+        ("fills-all-slots", "a constant index above"),
+        ("stores-chosen-first", "store what is chosen last"),
         ("names-a-leader", "uses leader_of"),
         ("needs-context", "needs the real context"),
         ("changes-another-history", "another history than its own"),
@@ -342,8 +415,8 @@ fn no_mutant_of_a_port_gets_the_theorem() {
         "any-ballot",
     ];
     let of_rotation = ["earliest-estimate", "half-acks", "half-estimates", "undated"];
-    let ports: [(&str, (&str, &str), &str, &[&str]); 3] = [
-        ("multi-paxos", ("disks", "kept"), "log-agreement", &of_paxos),
+    let ports = [
+        ("multi-paxos", ("disks", "kept"), "log-agreement", &of_paxos[..]),
         ("zab", ("each", "1"), "log-agreement", &["epoch-first", "confirms-first"]),
         ("chandra-toueg", ("detector", "any"), "agreement", &of_rotation),
     ];

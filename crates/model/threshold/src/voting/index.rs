@@ -1,5 +1,7 @@
 //! A position in a log.
 
+use alloc::format;
+
 use super::dialogue::{self, Followed};
 use super::machine::{LogQuestion, Question};
 use super::marked_slot::{Place, Span};
@@ -13,11 +15,21 @@ use super::symbols::Meaning;
 /// answers.
 pub type Index = Opaque<u64>;
 
+/// The largest constant in a proof of one slot. No real run could fill the slots up to any.
+const CONSTANT_MAX: u64 = 1 << 16;
+
+fn check_constant(constant: u64) {
+    if constant > CONSTANT_MAX && dialogue::with(|dialogue| dialogue.followed == Followed::Slot) {
+        dialogue::refuse(format!("a handler has a constant index above {CONSTANT_MAX}"));
+    }
+}
+
 impl Content for u64 {
     const NOUN: &'static str = "an index";
 
     fn meaning(&self) -> Option<Meaning> {
         if *self != 0 {
+            check_constant(*self);
             return Some(Meaning::Unknown);
         }
         if dialogue::with(|dialogue| dialogue.followed == Followed::Slot) {
@@ -64,6 +76,7 @@ impl Index {
     /// Returns the index before this one, or 0 if this is 0. A proof knows nothing of it.
     pub fn previous(self) -> Self {
         if dialogue::is_in_proof() {
+            check_constant(self.real);
             return Self::of(Meaning::Unknown);
         }
         self.real.saturating_sub(1).into()
@@ -85,6 +98,7 @@ impl Index {
     /// Returns the index that is so many slots later. A proof knows nothing of it.
     pub fn plus(self, slots: u64) -> Self {
         if dialogue::is_in_proof() {
+            check_constant(slots.max(self.real));
             return Self::of(Meaning::Unknown);
         }
         self.real.saturating_add(slots).into()

@@ -55,6 +55,8 @@ impl<H: VotingHandlers> VotingContext<'_, H> {
     /// Sets the timer whose id is made of a name. A proof forgets that name.
     pub fn set_timer_for(&mut self, process: Name, timer: fn(Name) -> H::Timer, ticks: u64) {
         if dialogue::is_in_proof() {
+            // This refuses a name that is made of a number, and so may be outside the group.
+            process.meaning();
             return self.host.note_timer(timer(Name::of(Meaning::Unknown)), TimerUse::SetOne);
         }
         self.set_timer(timer(process), ticks);

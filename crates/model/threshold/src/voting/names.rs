@@ -32,6 +32,12 @@ impl Content for Process {
         None
     }
 
+    /// The leader of c is known, and that of any other epoch is not. With two forms of one message,
+    /// no step in c would seem to be decisive.
+    fn in_form(meaning: Meaning) -> Meaning {
+        if meaning == Meaning::Unknown { Meaning::Stored(dialogue::either()) } else { meaning }
+    }
+
     fn are_equal(left: &Name, right: &Name) -> bool {
         if left.party().is_some() && left.party() == right.party() {
             return true;

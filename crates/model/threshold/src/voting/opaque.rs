@@ -40,6 +40,11 @@ pub trait Content: Data + Ord + Default + Bits + Coded + Reflect {
     /// Returns what the real data means to the prover, or `None` if it may not be in a proof.
     fn meaning(&self) -> Option<Meaning>;
 
+    /// Returns a meaning for a message of consensus. Its blank must be the same for all marks.
+    fn in_form(meaning: Meaning) -> Meaning {
+        meaning
+    }
+
     /// Returns whether two data are equal in a proof.
     fn are_equal(left: &Opaque<Self>, right: &Opaque<Self>) -> bool {
         !Self::is_below(left, right) && !Self::is_below(right, left)
@@ -131,7 +136,10 @@ impl<T: Content> Opaque<T> {
             self.symbol.iter_mut().for_each(symbols::load_next);
         } else {
             let kept = self.unread().filter(|variable| symbols::is_next_slot(*variable));
-            let meaning = kept.map_or_else(|| self.meaning(), Meaning::Unread);
+            let mut meaning = kept.map_or_else(|| self.meaning(), Meaning::Unread);
+            if symbols::needs_form() {
+                meaning = T::in_form(meaning);
+            }
             if self.symbol.is_none() {
                 self.real = T::default();
             }

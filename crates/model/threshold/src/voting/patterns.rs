@@ -15,7 +15,7 @@ use quorate_kernel::{Ballot, Data, Reflect, Renamed, Renaming, Term};
 use rustc_hash::FxBuildHasher;
 
 use super::machine::{Datum, Few, Pattern};
-use super::symbols::{self, Parts};
+use super::symbols::{self, Keeping, Parts};
 
 /// A text shows the ballots as rounds from this one on, which are then replaced by their names.
 const FIRST_SHOWN_ROUND: u64 = 987_650;
@@ -68,17 +68,17 @@ impl Patterns {
         data: T,
         text: fn(&T) -> String,
     ) -> Result<Datum, String> {
-        Ok(self.with_slots(data, text, None)?.datum)
+        Ok(self.parts(data, text, Keeping::Plain)?.datum)
     }
 
-    /// Does the same for a memory or a disk, whose chains and indices have variables of their own.
-    pub(super) fn with_slots<T: Data + Renamed + Reflect>(
+    /// Does the same for data that is kept in any way, and also returns what else is known of it.
+    pub(super) fn parts<T: Data + Renamed + Reflect>(
         &mut self,
         mut data: T,
         text: fn(&T) -> String,
-        first_slot: Option<u8>,
+        keeping: Keeping,
     ) -> Result<Parts, String> {
-        let mut parts = symbols::extract(&mut data, first_slot)?;
+        let mut parts = symbols::extract(&mut data, keeping)?;
         (parts.datum.pattern, parts.datum.ballots) = self.pattern(data, parts.count, text)?;
         Ok(parts)
     }

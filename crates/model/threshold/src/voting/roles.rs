@@ -33,7 +33,7 @@ use super::step::{
     DISK, FIRST_MEMORY_SLOT, MEMORY, NEXT_INPUT, Shared, Step, fields_text, run_handler,
     value_name, without_voters,
 };
-use super::symbols::{Meaning, SLOTS};
+use super::symbols::{Keeping, Meaning, SLOTS};
 use super::timers;
 
 /// The requirements of a replicated log that rest on the reports of its context. The first is the
@@ -224,9 +224,18 @@ impl<H: VotingHandlers> TypedRole<H> {
 fn write_disks<H: VotingHandlers>(
     variable: usize,
     disks: Vec<H::Stable>,
+    applies: bool,
     step: &mut Step<'_>,
 ) -> Result<(), String> {
+    let mut has_applied = false;
     for disk in disks {
+        // A step that is cut short has no outputs, so that entry would never have been judged.
+        if applies && has_applied {
+            return Err("a step learns an entry, stores it as chosen, and then stores another \
+                record; store what is chosen last"
+                .into());
+        }
+
         let variables = &step.shared.variables;
         let mut stored = step.effects.writes.clone();
         stored.retain(|(variable, _)| variables[*variable].kind == VariableKind::Durable);
@@ -236,7 +245,7 @@ fn write_disks<H: VotingHandlers>(
 
         let changed_log = H::Problem::log(&disk).filter(|log| log.unread().is_none());
         step.effects.logs.extend(changed_log.map(|log| log.handle()));
-        step.write_disk(variable, disk)?;
+        has_applied = step.write_disk(variable, disk)?;
         if step.shared.has_first_leader {
             first_leader::write_standing(Standing::Forgotten, step)?;
         }
@@ -365,16 +374,19 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
         // 3. Its effects become data.
         let names = registers.keys().cloned().collect();
         let new_memory: Memory<H> = (after.expect("the handler has returned"), names);
-        let first_slot = step.shared.first_slot(FIRST_MEMORY_SLOT);
-        let mut parts = step.shared.patterns.with_slots(new_memory, memory_text, first_slot)?;
+        let keeping = step.shared.keeping(FIRST_MEMORY_SLOT);
+        let mut parts = step.shared.patterns.parts(new_memory, memory_text, keeping)?;
         parts.datum.voters.extend(registers.values().copied());
         step.write_parts(memory_variable, parts);
-        write_disks::<H>(disk_variable, disks, step)?;
+        let applies = log_effects.iter().any(|effect| matches!(effect, LogEffect::Applied(_)));
+        write_disks::<H>(disk_variable, disks, applies, step)?;
 
         let has_log = step.shared.has_log();
         for (audience, message) in sends {
             let text = if has_log { exact_text } else { label };
-            let send = (audience, without_voters(step.shared.patterns.datum(message, text)?)?);
+            let keeping = if has_log { Keeping::Plain } else { Keeping::Form };
+            let datum = step.shared.patterns.parts(message, text, keeping)?.datum;
+            let send = (audience, without_voters(datum)?);
 
             // Only termination counts the copies of a message.
             if !has_log || !step.effects.sends.contains(&send) {

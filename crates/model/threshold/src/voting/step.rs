@@ -11,7 +11,7 @@ use quorate_kernel::{Domain, Fields, Stable, Style, Term, Value};
 use super::dialogue::{self, Followed, Running};
 use super::machine::{Answer, Datum, Effects, Event, Pattern, Question, Variable};
 use super::patterns::Patterns;
-use super::symbols::{Parts, SLOTS};
+use super::symbols::{Keeping, Parts, SLOTS};
 
 /// The variables of the first role. Those of each further role follow.
 pub(super) const MEMORY: usize = 0;
@@ -52,9 +52,9 @@ impl Shared {
         self.followed != Followed::Nothing
     }
 
-    /// Returns the first slot of a memory or a disk, if those can have handles.
-    pub(super) fn first_slot(&self, variable: u8) -> Option<u8> {
-        (self.followed == Followed::Chains).then_some(variable)
+    /// Returns how a memory or a disk is kept, whose slots would begin with this variable.
+    pub(super) fn keeping(&self, first_slot: u8) -> Keeping {
+        if self.followed == Followed::Chains { Keeping::Slots(first_slot) } else { Keeping::Plain }
     }
 }
 
@@ -103,16 +103,24 @@ impl Step<'_> {
         }
     }
 
-    pub(super) fn write_disk(&mut self, variable: usize, disk: impl Stable) -> Result<(), String> {
-        let first_slot = self.shared.first_slot(FIRST_DISK_SLOT);
-        let mut parts = self.shared.patterns.with_slots(disk, fields_text, first_slot)?;
+    /// Writes a disk. Returns true if it has an entry that passes for applied.
+    pub(super) fn write_disk(
+        &mut self,
+        variable: usize,
+        disk: impl Stable,
+    ) -> Result<bool, String> {
+        let keeping = self.shared.keeping(FIRST_DISK_SLOT);
+        let mut parts = self.shared.patterns.parts(disk, fields_text, keeping)?;
+        let has_applied = parts.has_applied;
         parts.datum = without_voters(parts.datum)?;
 
         // An earlier record of this step may have changed a slot that this disk has as it was.
         let slots = usize::from(FIRST_DISK_SLOT)..NEXT_INPUT;
-        self.effects.writes.retain(|(written, _)| first_slot.is_none() || !slots.contains(written));
+        self.effects
+            .writes
+            .retain(|(written, _)| keeping == Keeping::Plain || !slots.contains(written));
         self.write_parts(variable, parts);
-        Ok(())
+        Ok(has_applied)
     }
 
     pub(super) fn value_index(&self, value: Value) -> Result<u8, String> {

@@ -88,6 +88,19 @@ pub(super) fn fill_in(mut text: String, logs: &[String]) -> String {
 /// need few of those, and the prover runs a step once for all states that agree in what it asks.
 pub(super) const SLOTS: u8 = 4;
 
+/// The most sets of voters in one datum.
+const REGISTERS_MAX: usize = 32;
+
+/// Where some data is kept.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Keeping {
+    /// Its chains and indices get the variables from this one on.
+    Slots(u8),
+    /// It is a message of consensus, whose pattern must not depend on the marks.
+    Form,
+    Plain,
+}
+
 /// The opaque parts of some data.
 #[derive(Default)]
 pub(super) struct Parts {
@@ -99,6 +112,8 @@ pub(super) struct Parts {
     pub(super) end_of_slots: Option<u8>,
     /// The number of its opaque parts.
     pub(super) count: u16,
+    /// Whether one of them has an entry that passes for applied.
+    pub(super) has_applied: bool,
 }
 
 /// Returns the handle in a slot.
@@ -112,10 +127,16 @@ fn run(data: &mut impl Renamed, visit: Visit) -> Visit {
     dialogue::with(|dialogue| core::mem::take(&mut dialogue.visit))
 }
 
-/// Replaces each opaque part of some data by a blank symbol, and returns what those stood for. With
-/// a `first_slot`, the chains and indices get the variables from that on.
-pub(super) fn extract(data: &mut impl Renamed, first_slot: Option<u8>) -> Result<Parts, String> {
-    let visit = run(data, Visit { next_slot: first_slot, ..Visit::default() });
+/// Replaces each opaque part of some data by a blank symbol, and returns what those stood for.
+pub(super) fn extract(data: &mut impl Renamed, keeping: Keeping) -> Result<Parts, String> {
+    let first_slot = if let Keeping::Slots(first) = keeping { Some(first) } else { None };
+    let needs_form = keeping == Keeping::Form;
+    let visit = run(data, Visit { next_slot: first_slot, needs_form, ..Visit::default() });
+    if visit.parts.voters.len() > REGISTERS_MAX {
+        return Err(format!(
+            "a state has over {REGISTERS_MAX} sets of votes; keep only the latest"
+        ));
+    }
     if visit.next_slot > first_slot.map(|first| first + SLOTS) {
         return Err(format!("a state or a disk has over {SLOTS} logs and indices"));
     }
@@ -124,6 +145,7 @@ pub(super) fn extract(data: &mut impl Renamed, first_slot: Option<u8>) -> Result
         changed_slots: visit.changed_slots,
         end_of_slots: visit.next_slot,
         count: visit.count,
+        has_applied: visit.has_applied,
     })
 }
 
@@ -163,6 +185,10 @@ pub(super) fn load_next(symbol: &mut Symbol) {
         Meaning::History(_, version) => *version = dialogue.new_version(),
         meaning => load_one(meaning, &mut dialogue.visit.parts),
     });
+}
+
+pub(super) fn needs_form() -> bool {
+    dialogue::with(|dialogue| dialogue.visit.needs_form)
 }
 
 pub(super) fn is_next_slot(variable: u8) -> bool {
@@ -217,7 +243,11 @@ fn extract_one(meaning: Meaning, visit: &mut Visit) -> Meaning {
             parts.voters.push(register);
             Meaning::Reports(0, place)
         }
-        Meaning::Span(_) | Meaning::Slot(_) | Meaning::Vote(..) => meaning,
+        Meaning::Span(Span::ANY) => Meaning::Unknown,
+        Meaning::Span(_) | Meaning::Slot(_) | Meaning::Vote(..) => {
+            visit.has_applied |= meaning == Meaning::Slot(Held::Applied);
+            meaning
+        }
         Meaning::History(held, _) => Meaning::History(held, 0),
         _ => Meaning::Unknown,
     }

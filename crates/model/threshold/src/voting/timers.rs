@@ -11,7 +11,7 @@ use super::context::TimerUse;
 use super::dialogue;
 use super::machine::{Datum, Variable, VariableKind};
 use super::step::{Step, value_name};
-use super::symbols::Parts;
+use super::symbols::{Keeping, Parts};
 
 /// Notes that a timer fires. The prover has stopped it, but one for another name may still run.
 pub(super) fn fire(variable: usize, step: &mut Step<'_>) {
@@ -28,7 +28,7 @@ pub(super) fn write<T: Data + Reflect + Renamed>(
 ) -> Result<(), String> {
     let shared = &mut *step.shared;
     let Parts { datum: running, count, .. } =
-        shared.patterns.with_slots(timer, |timer| humanise(timer, &value_name), None)?;
+        shared.patterns.parts(timer, |timer| humanise(timer, &value_name), Keeping::Plain)?;
     if !running.ballots.is_empty() {
         return Err("the id of a timer has a ballot; use one id, and set it again".into());
     }
