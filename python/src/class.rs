@@ -461,7 +461,9 @@ impl Class {
     /// Lets the subject audit what a verdict rests on. Returns the notes that only a class has.
     fn conclude(&self, verdict: &Verdict) -> PyResult<Vec<String>> {
         self.refuse_ignored_delay(verdict)?;
-        let facts = (verdict.outcome.word(), self.session.largest_counter());
+        let proves_condition =
+            verdict.names(Outcome::Proved).iter().any(|name| name.starts_with("never "));
+        let facts = (verdict.outcome.word(), self.session.largest_counter(), proves_condition);
         let notes_of_subject: Vec<String> =
             Python::attach(|py| self.subject.call_method1(py, "conclude", facts)?.extract(py))?;
 

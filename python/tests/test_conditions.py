@@ -168,11 +168,17 @@ def test_an_operand_that_does_not_fit_is_refused(content, condition, reason):
 class Ledger:
     def __init__(self):
         self.balance = 10
+        self.state = -1
 
     def withdraw(self, amount):
         self.balance -= amount
         self.last = -amount
+        note_debt(self)
         return 0
+
+
+def note_debt(ledger):
+    ledger.debt = -1
 
 
 @pytest.mark.parametrize("factory", [Ledger, lambda: Ledger()])
@@ -182,14 +188,18 @@ def test_an_attribute_of_a_served_object_does_not_pass_for_that_of_a_client(fact
         ledger = q.role(factory)
 
         def start(self):
-            self.balance = self.last = 0
+            self.balance = self.last = self.debt = 0
 
         async def on_input(self):
             self.balance = self.last = await self.ledger.withdraw(10)
 
-    for name in ["balance", "last"]:
+    for name in ["balance", "last", "debt"]:
         with pytest.raises(q.QuestionError, match=f"Write state.{name} "):
             q.check(Client, require=f"never {name} < 0")
+    with pytest.raises(q.QuestionError, match="Write state.state "):
+        q.check(Client, require="never state = None")
+    with pytest.raises(q.QuestionError, match="Write state.balance "):
+        q.check(Client, require=["never balance < 0", "never last = 0"])
     assert q.check(Client, require="never state.balance < 0").outcome == "violated"
     assert q.check(Client, require="never p0: balance < 0").outcome == "proved"
 

@@ -123,11 +123,13 @@ class Subject:
         """Refuses a `delay` of the class if a question has bounded delays by the usual `ticks`."""
         self.design.model.delay.refuse_ignored(ticks)
 
-    def conclude(self, outcome: str, counter: tuple[str, int] | None) -> list[str]:
+    def conclude(
+        self, outcome: str, counter: tuple[str, int] | None, proves_condition: bool
+    ) -> list[str]:
         """Audits the attempt, and returns further notes. Raises an error if no verdict stands."""
         self.attempt.audit(outcome)
         notes = self.design.inspection.sources.notes_on(outcome, self._is_check)
-        if outcome != "violated":
+        if outcome != "violated" or proves_condition:
             self.attempt.runtime.conditions.refuse_unseen()
         return notes + notes_on(self.attempt, outcome, counter)
 

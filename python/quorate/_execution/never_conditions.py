@@ -28,14 +28,16 @@ class TestedFields:
         conditions = " ".join(texts)
         subjects = re.findall(r"(?:\bnever|\band|\bthen|:)(?=\s*(\w+)[. ])", conditions)
         self.names = set(subjects) - {"never", "and", "then"}
-        #: Those of them that are tested at any process, and not only at one that is named.
+        #: Those of them that are tested at any process, and do not lead into a served object.
         self._of_anybody = {
             name
             for clause in re.split(r"\b(?:never|and)\s+", conditions)
             if not re.match(r"p\d+\s*:", clause)
-            for name in re.findall(r"(?:^|\bthen|:)\s*(\w+)[. ]", clause)
+            for name, end in re.findall(r"(?:^|\bthen|:)\s*(\w+)([. ])", clause)
+            if (name, end) != (SERVED, ".")
         }
-        self._served_classes: set[type] = set()
+        #: For each class of a served object, the attributes that its methods assign.
+        self._assigned: dict[type, set[str]] = {}
         #: Says which value a condition has not seen, and what to do.
         self._unseen: str | None = None
         self._note_properties(design.all_roles)
@@ -44,33 +46,25 @@ class TestedFields:
 
     def note_boot(self, role: RoleClass, process: object) -> None:
         """Looks for an attribute that a process has only from its class after `start`."""
-        if role.factory is not None:
-            self._note_served(role, object.__getattribute__(process, "__dict__").get(SERVED))
-
+        self.note_served(role, process)
         for name in self.names:
             is_own = name in object.__getattribute__(process, "__dict__")
             if _is_class_data(role, name) and not is_own:
                 problem = f"A condition cannot see the first value of {role.cls.__name__}.{name}."
                 self._unseen = f"{problem} Assign it to self.{name} in start."
 
-    def _note_served(self, role: RoleClass, served: object) -> None:
+    def note_served(self, role: RoleClass, process: object) -> None:
         """Looks for an attribute of a served object, whose name may pass for one of a process."""
-        if not self._of_anybody or type(served) in self._served_classes:
+        if role.factory is None or not self._of_anybody:
             return
-        self._served_classes.add(type(served))
 
-        # A later call may give the object more attributes.
-        members = [member for base in type(served).__mro__ for member in vars(base).values()]
-        assigned = {
-            instruction.argval
-            for method in filter(inspect.isfunction, members)
-            for instruction, _ in instructions(method.__code__)
-            if instruction.opname == "STORE_ATTR"
-        }
+        served = object.__getattribute__(process, "__dict__").get(SERVED)
+        if type(served) not in self._assigned:
+            self._assigned[type(served)] = _assigned_in_methods(type(served))
 
-        for name in sorted(self._of_anybody - {SERVED}):
+        for name in sorted(self._of_anybody):
             is_data = not callable(inspect.getattr_static(served, name, callable))
-            if is_data or name in assigned:
+            if is_data or name in self._assigned[type(served)]:
                 self._unseen = (
                     f"The condition does not see {role.cls.__name__}.{name}. Write {SERVED}.{name} "
                     f"for that, or name the process that you mean, as in `p0: {name} ...`."
@@ -119,6 +113,19 @@ class TestedFields:
         """Raises `QuestionError` if a condition has missed a value."""
         if self._unseen:
             raise QuestionError(self._unseen)
+
+
+def _assigned_in_methods(cls: type) -> set[str]:
+    """Returns the attributes that the methods of a class assign, also after they have waited."""
+    members = [member for base in cls.__mro__ for member in vars(base).values()]
+    return {
+        instruction.argval
+        for method in filter(inspect.isfunction, members)
+        for instruction, _ in instructions(
+            getattr(inspect.unwrap(method), "__code__", method.__code__)
+        )
+        if instruction.opname == "STORE_ATTR"
+    }
 
 
 def _is_class_data(role: RoleClass, name: str) -> bool:

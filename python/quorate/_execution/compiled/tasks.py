@@ -418,12 +418,14 @@ class Tasks:
     def _serve(self, caller: Any, request: Request) -> None:
         """Runs the method that another process calls. An `async def` becomes a task."""
         self.origin = Origin(caller, request.number, request.method)
+        role = self._handlers.roles[self.step.me]
         try:
-            role = self._handlers.roles[self.step.me]
             result = role.serve(self.process, request.method, request.arguments)
         except BaseException as error:
             self._finish(None, error)
             return
+        finally:
+            self._handlers.runtime.conditions.note_served(role, self.process)
 
         if inspect.iscoroutine(result):
             self.begin(request.method, result)

@@ -514,6 +514,8 @@ class Live:
         except BaseException as error:
             finish(self._handlers, self.process, self.origin, None, error)
             return
+        finally:
+            self._handlers.runtime.conditions.note_served(self._role, self.process)
         if not self._start_task(request.method, result):
             self._refuse_service(self.world.transactions.fault_after(request))
             finish(self._handlers, self.process, self.origin, result, None)
