@@ -47,7 +47,7 @@ pub(super) fn check(
     check_group: Stages,
 ) -> Result<()> {
     refuse_other_keys(asked)?;
-    let asked = &theorem::with_settings_of_proof(asked)?;
+    let (as_given, asked) = (asked, &theorem::with_settings_of_proof(asked)?);
     let mut theorem =
         scheduler.attempt("theorem", asked, Engine::Theorem, work_of_prover(asked))?;
     let Some(summary) = theorem.theorem().cloned() else { return Ok(()) };
@@ -81,10 +81,12 @@ pub(super) fn check(
         return Ok(());
     }
 
+    // What the theorem leaves open is checked with the settings of the question.
+    let of_rest = usual_check(as_given, &theorem)?.unwrap_or_else(|| usual.clone());
     theorem::accept_with_runs(scheduler, &usual, theorem, first)?;
     let known = scheduler.ledger.evidence.clone();
     let known_count = known.len();
-    let ledger = scheduler.ask("usual size", &usual, |scheduler, usual| {
+    let ledger = scheduler.ask("usual size", &of_rest, |scheduler, usual| {
         scheduler.adopt(known);
         check_group(scheduler, usual)
     })?;

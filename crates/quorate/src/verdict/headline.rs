@@ -150,6 +150,11 @@ impl Report {
         }
 
         let (named, abridged, counted) = match needed[..] {
+            // The line `for any` has the ballots too, whereas the bounds must be said here.
+            [] if is_bounded && extent.sizes.is_some() => {
+                let whole = parts.join(",");
+                return vec![whole.clone(), whole.replace(&format!(" and all {ballots}"), "")];
+            }
             [] => return vec![parts.join(",")],
             [only] => (only.to_owned(), only.to_owned(), "a rule holds".to_owned()),
             [first, ..] => (
