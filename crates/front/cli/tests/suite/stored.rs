@@ -5,7 +5,7 @@ use std::path::Path;
 use crate::program::{ProgramOutput, assert_rejected, quorate, run_args, temp_folder, write_file};
 
 /// Runs of the catalogue's protocols, each saved as a trace and as a script, and their verdicts.
-const RUNS: [(&str, &str); 10] = [
+const RUNS: [(&str, &str); 13] = [
     ("rounds-crash", "violated: agreement"),
     ("rounds-flip", "holds"),
     ("rounds-lies", "violated: ic2"),
@@ -14,6 +14,9 @@ const RUNS: [(&str, &str); 10] = [
     ("network-lies", "violated: validity"),
     ("network-partition", "holds"),
     ("network-restart", "holds"),
+    ("chandra-toueg", "holds"),
+    ("multi-paxos", "holds"),
+    ("zab", "holds"),
     ("raft-core", "holds"),
     ("raft-core-mutant", "violated: log-agreement"),
 ];
