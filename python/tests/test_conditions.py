@@ -1,5 +1,6 @@
 """Conditions compare the attributes of a class as Python's `==` does, or refuse the operand."""
 
+import asyncio
 import collections
 import copy
 import dataclasses
@@ -199,7 +200,7 @@ def test_an_attribute_of_a_served_object_does_not_pass_for_that_of_a_client(fact
     with pytest.raises(q.QuestionError, match="Write state.state "):
         q.check(Client, require="never state = None")
     with pytest.raises(q.QuestionError, match="Write state.balance "):
-        q.check(Client, require=["never balance < 0", "never last = 0"])
+        q.check(Client, require=["never balance < 0", "never p0: last = 0"])
     assert q.check(Client, require="never state.balance < 0").outcome == "violated"
     assert q.check(Client, require="never p0: balance < 0").outcome == "proved"
 
@@ -218,3 +219,71 @@ class Versions(q.Protocol, n=1, f=0):
 def test_an_expression_does_not_pass_for_a_text(operand):
     with pytest.raises(q.QuestionError, match=f"cannot compute `{operand}`"):
         q.check(Versions, require=f"never value = {operand}")
+
+
+class Counting(q.Protocol):
+    def start(self):
+        self.got = 0
+
+    def on_message(self, sender, message):
+        self.got += 1
+
+
+class AcksFirst(q.Protocol, n=1, f=0):
+    peer = q.role(Counting)
+
+    def start(self):
+        self.saved = 0
+
+    async def on_input(self):
+        self.send(self.peer[0], "ack")
+        await asyncio.sleep(0)
+        self.saved += 1
+
+
+def test_a_message_may_arrive_before_a_change_in_the_next_turn_of_the_loop():
+    class Watched(AcksFirst):
+        def invariant_saved(self, peer):
+            return self.saved >= peer[0].got
+
+    assert q.check(Watched).outcome == "violated"
+    with pytest.raises(q.QuestionError, match="between two turns"):
+        q.check(AcksFirst, require="never saved = 0 and got = 1")
+
+
+class Alias:
+    def __get__(self, process, owner):
+        return self if process is None else process.hidden
+
+    def __set__(self, process, value):
+        process.hidden = value
+
+
+class Aliased(q.Protocol):
+    x = Alias()
+
+    def start(self):
+        self.x = 2
+
+
+class BesideAlias(q.Protocol, n=1, f=0):
+    other = q.role(Aliased)
+
+    def start(self):
+        self.x = 0
+
+
+class Popping(q.Protocol, n=1, f=0):
+    x = 2
+
+    def start(self):
+        self.x = 0
+
+    def on_input(self):
+        self.__dict__.pop("x")
+
+
+@pytest.mark.parametrize("protocol", [BesideAlias, Popping])
+def test_a_value_outside_the_attributes_of_a_process_prevents_a_proof(protocol):
+    with pytest.raises(q.QuestionError, match="A condition cannot see"):
+        q.check(protocol, require="never x = 2")

@@ -7,7 +7,6 @@ turns of its event loop. It also takes a word for a text, where its author may m
 
 from __future__ import annotations
 
-import functools
 import inspect
 import re
 from collections.abc import Iterable
@@ -86,7 +85,10 @@ class TestedFields:
         for role in roles:
             for name in self.names:
                 member = inspect.getattr_static(role.cls, name, None)
-                if isinstance(member, property | functools.cached_property):
+                package = type(member).__module__.partition(".")[0]
+                is_descriptor = hasattr(type(member), "__get__")
+                is_computed = is_descriptor and package not in ("builtins", "quorate")
+                if is_computed or isinstance(member, property):
                     problem = f"A condition cannot see the property {role.cls.__name__}.{name}."
                     self._unseen = f"{problem} Write it as an invariant, which can."
 
@@ -95,7 +97,8 @@ class TestedFields:
         for function in inspection.functions if self.names else []:
             for instruction, _ in instructions(function.__code__):
                 deleted = {instruction.argval} if instruction.opname == "DELETE_ATTR" else set()
-                if instruction.opname == "LOAD_GLOBAL" and instruction.argval == "delattr":
+                is_load = instruction.opname in ("LOAD_GLOBAL", "LOAD_ATTR", "LOAD_METHOD")
+                if is_load and instruction.argval in ("delattr", "__delattr__", "vars", "__dict__"):
                     deleted = self.names
 
                 for name in sorted(deleted & self.names):

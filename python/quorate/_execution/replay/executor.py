@@ -727,11 +727,11 @@ class _Watch:
             return False
 
         view, disk = self._snapshot()
-        has_stored = disk != self._seen[1]
-        is_change = has_stored or view != self._seen[0]
+        is_change = (view, disk) != self._seen
         self._seen = view, disk
-        # A step stores before it sends, so one that did both would hide a crash between the two.
-        if (is_change and self._has_changed) or (has_stored and has_sent):
+        # A step changes its process before it sends. One that did both would hide a crash between
+        # the two, and the states in which the message has arrived before the change.
+        if is_change and (self._has_changed or has_sent):
             return True
         self._has_changed |= is_change
         return False
