@@ -251,6 +251,86 @@ def test_a_message_may_arrive_before_a_change_in_the_next_turn_of_the_loop():
         q.check(AcksFirst, require="never saved = 0 and got = 1")
 
 
+class Busy(q.Protocol, n=1, f=0):
+    def start(self):
+        self.busy = 0
+
+    async def work(self):
+        self.busy -= 1
+        await asyncio.sleep(1)
+
+    def invariant_idle(self):
+        return self.busy == 0
+
+
+def counted(method):
+    @functools.wraps(method)
+    def wrapper(self):
+        self.busy += 1
+        return method(self)
+
+    return wrapper
+
+
+class ReturnsCoroutine(Busy):
+    def on_input(self):
+        self.busy += 1
+        return self.work()
+
+
+class Decorated(Busy):
+    @counted
+    async def on_input(self):
+        await self.work()
+
+
+class NamedAsInAsyncio(Busy):
+    def _on_timeout(self, done):
+        self.busy += 1
+        done.set_result(None)
+
+    async def on_input(self):
+        loop = asyncio.get_running_loop()
+        done = loop.create_future()
+        loop.call_later(1, self._on_timeout, done)
+        await done
+        await self.work()
+
+
+@pytest.mark.parametrize("protocol", [ReturnsCoroutine, Decorated, NamedAsInAsyncio])
+def test_what_a_plain_function_changes_is_seen_before_a_task_undoes_it(protocol):
+    assert q.check(protocol).outcome == "violated"
+
+
+class Pool:
+    def __init__(self):
+        self.queued = 0
+
+    def submit(self):
+        self.queued += 1
+        return self.work()
+
+    async def work(self):
+        self.queued -= 1
+        await asyncio.sleep(0)
+
+    def peek(self):
+        return self.queued
+
+
+class Peeking(q.Protocol, n=1, f=0):
+    assumes = ["no-duplicates"]
+    pool = q.role(Pool)
+
+    async def on_input(self):
+        _, queued = await asyncio.gather(self.pool.submit(), self.pool.peek())
+        assert queued == 0
+
+
+def test_a_call_may_come_between_a_plain_method_and_the_coroutine_that_it_returns():
+    assert q.check(Peeking).outcome == "violated"
+
+
 class Alias:
     def __get__(self, process, owner):
         return self if process is None else process.hidden
@@ -283,7 +363,20 @@ class Popping(q.Protocol, n=1, f=0):
         self.__dict__.pop("x")
 
 
-@pytest.mark.parametrize("protocol", [BesideAlias, Popping])
+class Computing(q.Protocol, n=1, f=0):
+    def __getattr__(self, name):
+        if name == "x":
+            return 2
+        raise AttributeError(name)
+
+    def start(self):
+        self.x = 0
+
+    def on_input(self):
+        del self.x
+
+
+@pytest.mark.parametrize("protocol", [BesideAlias, Popping, Computing])
 def test_a_value_outside_the_attributes_of_a_process_prevents_a_proof(protocol):
     with pytest.raises(q.QuestionError, match="A condition cannot see"):
         q.check(protocol, require="never x = 2")

@@ -83,6 +83,11 @@ class TestedFields:
     def _note_properties(self, roles: Iterable[RoleClass]) -> None:
         """Looks for a property, whose name may pass for the attribute of another role."""
         for role in roles:
+            for hook in ("__getattr__", "__getattribute__") if self.names else ():
+                if inspect.isfunction(inspect.getattr_static(role.cls, hook, None)):
+                    problem = f"A condition cannot see what {role.cls.__name__}.{hook} returns."
+                    self._unseen = f"{problem} Write it as an invariant, which can."
+
             for name in self.names:
                 member = inspect.getattr_static(role.cls, name, None)
                 package = type(member).__module__.partition(".")[0]

@@ -544,8 +544,15 @@ class Live:
             if is_request
             else 0,
         )
-        # The handler has only made its coroutine, so none of its code has run in this callback.
-        self.marks[-1] = self.marks[-1]._replace(is_foreign=not inspect.iscoroutine(result))
+
+        # An `async def` has only made its coroutine, so none of its code has run in this callback.
+        # A plain function or a decorator may have done anything before it returned one.
+        is_served = self._role.factory is not None and name != "start"
+        owner = self.attributes[SERVED] if is_served else type(self.process)
+        handler = inspect.getattr_static(owner, name, None)
+        code = getattr(handler, "__code__", None)
+        is_own = inspect.iscoroutine(result) and result.cr_code is code
+        self.marks[-1] = self.marks[-1]._replace(is_foreign=not is_own)
         return True
 
     # The callbacks.
@@ -644,10 +651,14 @@ class Live:
         name = getattr(callback, "__name__", "")
         function = callback.func if type(callback) is functools.partial else callback
         module = getattr(callback, "__module__", None) or ""
+        is_of_wait = getattr(function, "__module__", None) == Waits.__module__
+        is_of_future = inspect.isbuiltin(callback) and asyncio.isfuture(callback.__self__)
+        if not (is_of_wait or is_of_future or module.startswith("asyncio.")):
+            return True
+
         if name in ("_on_timeout", "cancel"):
             # In a process that does nothing else, nobody can see the cancelled future.
             return len(self._loop.tasks) > 1 or self._is_listening() or self._expects_interruption()
-        is_of_wait = getattr(function, "__module__", None) == Waits.__module__
         if name == "_set_result_unless_cancelled" or is_of_wait:
             return False
         return None if module.startswith("asyncio.") and name.startswith("_") else True
