@@ -5,7 +5,7 @@ use core::fmt::{self, Debug, Display};
 use core::hash::{Hash, Hasher};
 
 use crate::opaque::{self, Opaque};
-use crate::{Data, DataType, Form, Notation, Process, Reflect, Round, Term};
+use crate::{Data, DataType, Field, Fields, Form, Notation, Process, Reflect, Round, Term};
 
 /// The proposer of a ballot that has none: an [`Epoch`], or a ballot that a proof has renumbered.
 const NOBODY: Process = Process(u16::MAX);
@@ -47,7 +47,7 @@ const NOBODY: Process = Process(u16::MAX);
 /// On sockets and disks a ballot is a round and the id of its proposer, and `2.1` is the second
 /// round of p1. Source: Lamport 2001, "Paxos made simple", 2.5.
 #[derive(Clone, Copy, Default, Data)]
-#[data(notation, except(Ord, Hash, Renamed, Message))]
+#[data(notation, except(Ord, Hash, Fields, Renamed, Message))]
 pub struct Ballot {
     pub(crate) round: Opaque<Round>,
     pub(crate) proposer: Process,
@@ -107,6 +107,15 @@ impl Hash for Ballot {
             self.round.0.hash(state);
             self.proposer.hash(state);
         }
+    }
+}
+
+/// The proposer is a part of the number. In a proof, a ballot has none.
+impl Fields for Ballot {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
+        opaque::note_use_of_number();
+        each("round", &self.round);
+        each("proposer", &self.proposer);
     }
 }
 

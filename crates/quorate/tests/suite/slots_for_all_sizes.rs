@@ -1,13 +1,13 @@
 //! Multi-Paxos, Zab and Chandra-Toueg are proved for every n, and their wrong variants are not.
 
 use quorate::Result;
-use quorate::kernel::{Data, Mutation};
+use quorate::kernel::{Data, Fields, Mutation};
 use quorate::prelude::*;
 use quorate::threshold::theorem::{FaultKind, Resilience, Sizes, Theorem};
 use quorate::threshold::voting::machine::Machine;
 use quorate::threshold::voting::{
     Acceptors, AnonymousCode, Chosen, Command, History, Index, Name, NoVoters, Proposal,
-    ReportedVotes, Reports, SlotVotes, Votes, WithLog,
+    ReportedVotes, Reports, SlotVotes, Votes, VotingProblem, WithLog,
 };
 use quorate_all_sizes::marked::{self, Obstacle, Prover};
 use quorate_built_in::catalogue;
@@ -91,6 +91,9 @@ impl Server {
             "reads-votes" => _ = cx.log().real(),
             "compares-votes" => _ = *cx.log() == SlotVotes::default(),
             "fills-all-slots" => _ = cx.log().filled(Index::default(), u64::MAX.into()),
+            "reads-proposer" => cx.stable().promised.fields(&mut |_, _| {}),
+            "reads-recovery" => _ = <ReplicatedLog as VotingProblem<Disk>>::recovery(cx.stable()),
+            "names-timer-by-data" => cx.set_timer_for(cx.me(), |_| Some(Proposal::default()), 1),
             "names-a-leader" => _ = cx.leader_of(Epoch::default()),
             "needs-context" => cx.with_real_context(|_| {}),
             "changes-another-history" => {
@@ -154,7 +157,7 @@ impl VotingHandlers for Server {
     type Problem = ReplicatedLog;
     type Message = (Ballot, Rpc);
     type Config = Variant;
-    type Timer = bool;
+    type Timer = Option<Proposal>;
     type Stable = Disk;
     type Tally = NoVoters;
 
@@ -178,12 +181,12 @@ impl VotingHandlers for Server {
         if has("forgets-promise", cx) {
             cx.persist(Record::Promise(Ballot::default()));
         }
-        cx.set_timer_with_backoff(false, 50_000);
+        cx.set_timer_with_backoff(None, 50_000);
         Self { role: Role::Follower, chosen: Chosen::default() }
     }
 
-    fn on_timer(&mut self, _: bool, cx: &mut Cx<'_>) {
-        cx.set_timer_with_backoff(false, 50_000);
+    fn on_timer(&mut self, _: Option<Proposal>, cx: &mut Cx<'_>) {
+        cx.set_timer_with_backoff(None, 50_000);
         if let Role::Leader(..) = self.role {
             return self.propose(cx);
         }
@@ -392,6 +395,9 @@ fn what_a_proof_of_one_slot_cannot_follow_is_refused() {
         ("compares-votes", "compares votes by slot"),
         ("fills-all-slots", "a constant index above"),
         ("stores-chosen-first", "store what is chosen last"),
+        ("reads-proposer", "reads its number"),
+        ("reads-recovery", "looks into a log"),
+        ("names-timer-by-data", "the id of a timer"),
         ("names-a-leader", "uses leader_of"),
         ("needs-context", "needs the real context"),
         ("changes-another-history", "another history than its own"),

@@ -54,6 +54,8 @@ pub(super) struct Visit {
     pub(super) is_loading: bool,
     /// Whether the datum is a message whose form the proof of consensus looks at.
     pub(super) needs_form: bool,
+    /// Whether the datum has an opaque part that is no name.
+    pub(super) has_data: bool,
     /// Whether the datum has an entry that passes for applied.
     pub(super) has_applied: bool,
     /// The names, registers and handles that are still to be loaded, or that have been found.

@@ -80,6 +80,7 @@ impl Transaction {
     /// Returns the transaction that a leader makes of a command.
     pub fn new(term: Epoch, command: Command) -> Self {
         if dialogue::is_in_proof() {
+            dialogue::require(Followed::Slot, TransactionData::NOUN);
             return Self::of(Meaning::Slot(Held::any_entry()));
         }
         let Submission { client, number, value } = command.real;

@@ -27,6 +27,7 @@ pub type Answers = Opaque<BTreeMap<Process, bool>>;
 
 impl Content for Process {
     const NOUN: &'static str = "the name of a process";
+    const IS_NAME: bool = true;
 
     fn meaning(&self) -> Option<Meaning> {
         None

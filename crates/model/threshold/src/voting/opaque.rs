@@ -34,6 +34,9 @@ pub trait Content: Data + Ord + Default + Bits + Coded + Reflect {
     /// What a message to the user calls it.
     const NOUN: &'static str;
 
+    /// Whether it is the name of a process.
+    const IS_NAME: bool = false;
+
     /// Whether a datum with a symbol may have one real entry, which the proof follows.
     const KEEPS_PART: bool = false;
 
@@ -143,7 +146,7 @@ impl<T: Content> Opaque<T> {
             if self.symbol.is_none() {
                 self.real = T::default();
             }
-            self.symbol = Some(symbols::extract_next(meaning));
+            self.symbol = Some(symbols::extract_next(meaning, T::IS_NAME));
         }
 
         if T::KEEPS_PART {

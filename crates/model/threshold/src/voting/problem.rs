@@ -6,7 +6,7 @@ use quorate_problems::{
     ReplicatedLog,
 };
 
-use super::dialogue::Followed;
+use super::dialogue::{self, Followed};
 use super::log::Log;
 use super::replica::{Replica, WithLog};
 
@@ -81,6 +81,7 @@ impl<S: WithLog> VotingProblem<S> for ReplicatedLog {
     }
 
     fn recovery(stable: &S) -> Option<LogOutput> {
+        dialogue::refuse_caller("looks into a log");
         let entries = stable.log().summaries();
         let after = LogPosition::default();
         (!entries.is_empty())

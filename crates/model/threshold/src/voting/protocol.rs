@@ -186,7 +186,9 @@ impl<H: VotingHandlers> Host<H> for InGroup<'_, '_, H> {
     fn set_timer(&mut self, timer: H::Timer, ticks: u64, backoff: Option<u64>) {
         if let Some(least) = backoff {
             let most = least.saturating_add(2 * u64::from(self.cx.group.n) - 1);
-            self.cx.set_timer_between(timer, least..=most, ticks);
+
+            // A proof ignores durations, so none may overflow.
+            self.cx.set_timer_between(timer, least..=most, ticks.min(u64::MAX / most));
         } else {
             self.cx.set_timer(timer, ticks);
         }

@@ -539,6 +539,10 @@ impl Machine for RustMachine {
         names: &[bool],
         logs: &[String],
     ) -> String {
-        self.shared.patterns.describe(pattern, ballots, names, logs)
+        // A notation may look at real data, of which a symbol has none.
+        let mut text = format!("<datum {pattern} with {ballots:?}, {names:?} and {logs:?}>");
+        let mut describe = || text = self.shared.patterns.describe(pattern, ballots, names, logs);
+        _ = (self.catch)(&mut describe);
+        text
     }
 }

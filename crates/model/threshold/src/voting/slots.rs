@@ -131,6 +131,7 @@ impl Proposal {
     /// Returns the proposal of a command.
     pub fn new(command: Command) -> Self {
         if dialogue::is_in_proof() {
+            dialogue::require(Followed::Slot, Item::NOUN);
             return Self::of(Meaning::Slot(Held::any_entry()));
         }
         item_of(command.real).into()

@@ -112,6 +112,8 @@ pub(super) struct Parts {
     pub(super) end_of_slots: Option<u8>,
     /// The number of its opaque parts.
     pub(super) count: u16,
+    /// Whether one of them is no name.
+    pub(super) has_data: bool,
     /// Whether one of them has an entry that passes for applied.
     pub(super) has_applied: bool,
 }
@@ -145,6 +147,7 @@ pub(super) fn extract(data: &mut impl Renamed, keeping: Keeping) -> Result<Parts
         changed_slots: visit.changed_slots,
         end_of_slots: visit.next_slot,
         count: visit.count,
+        has_data: visit.has_data,
         has_applied: visit.has_applied,
     })
 }
@@ -196,7 +199,7 @@ pub(super) fn is_next_slot(variable: u8) -> bool {
 }
 
 /// Moves the meaning of the next opaque part into the datum, and returns its blank symbol.
-pub(super) fn extract_next(meaning: Meaning) -> Symbol {
+pub(super) fn extract_next(meaning: Meaning, is_name: bool) -> Symbol {
     let meaning = match meaning {
         Meaning::Counted(handle) => Meaning::Handle(handle),
         Meaning::Itself => Meaning::Stored(dialogue::is_owner(Party::Itself)),
@@ -211,6 +214,7 @@ pub(super) fn extract_next(meaning: Meaning) -> Symbol {
     dialogue::with(|dialogue| {
         let visit = &mut dialogue.visit;
         visit.count += 1;
+        visit.has_data |= !is_name;
         Symbol { position: visit.count, meaning: extract_one(meaning, visit) }
     })
 }

@@ -27,15 +27,15 @@ pub(super) fn write<T: Data + Reflect + Renamed>(
     step: &mut Step<'_>,
 ) -> Result<(), String> {
     let shared = &mut *step.shared;
-    let Parts { datum: running, count, .. } =
+    let Parts { datum: running, count, has_data, .. } =
         shared.patterns.parts(timer, |timer| humanise(timer, &value_name), Keeping::Plain)?;
     if !running.ballots.is_empty() {
         return Err("the id of a timer has a ballot; use one id, and set it again".into());
     }
 
+    // Two ids that are equal in a run must have one pattern, or a cancellation would miss its timer.
     let is_by_name = matches!(used, TimerUse::SetOne | TimerUse::CancelSome);
-    let is_plain = running == Datum { pattern: running.pattern, ..Datum::default() };
-    if count > 0 && !(is_by_name && is_plain) {
+    if count > 0 && (!is_by_name || has_data || !running.names.is_empty()) {
         return Err("the id of a timer has a name, an index or a command; use one id, or \
             set_timer_for"
             .into());
