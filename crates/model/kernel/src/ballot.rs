@@ -5,7 +5,7 @@ use core::fmt::{self, Debug, Display};
 use core::hash::{Hash, Hasher};
 
 use crate::opaque::{self, Opaque};
-use crate::{Data, DataType, Field, Fields, Form, Notation, Process, Reflect, Round, Term};
+use crate::{Data, DataType, Form, Notation, Process, Reflect, Round, Term};
 
 /// The proposer of a ballot that has none: an [`Epoch`], or a ballot that a proof has renumbered.
 const NOBODY: Process = Process(u16::MAX);
@@ -107,15 +107,6 @@ impl Hash for Ballot {
             self.round.0.hash(state);
             self.proposer.hash(state);
         }
-    }
-}
-
-/// The proposer is a part of the number. In a proof, a ballot has none.
-impl Fields for Ballot {
-    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
-        opaque::note_use_of_number();
-        each("round", &self.round);
-        each("proposer", &self.proposer);
     }
 }
 

@@ -9,7 +9,7 @@ use core::marker::PhantomData;
 
 use crate::coded::zero;
 use crate::opaque::{Opaque, note_use_of_number};
-use crate::{Coded, Domain, Field, Process, ProcessSet, Renamed, Value};
+use crate::{Ballot, Coded, Domain, Field, Process, ProcessSet, Renamed, Value};
 
 /// A bit-level view of data in memory or in transit, for injecting single event upsets (bit flips).
 ///
@@ -80,6 +80,15 @@ impl Fields for () {
 
     fn field_names() -> &'static [&'static str] {
         &[]
+    }
+}
+
+/// The proposer is a part of the number. In a proof, a ballot has none.
+impl Fields for Ballot {
+    fn fields(&self, each: &mut dyn FnMut(&'static str, &dyn Field)) {
+        note_use_of_number();
+        each("round", &self.round);
+        each("proposer", &self.proposer);
     }
 }
 

@@ -127,7 +127,7 @@ impl<'e> Grounds<'_, 'e> {
             evidence.vacuity(required).is_none()
                 && proves_within_bounds(self.asked, evidence, required, finding)
         });
-        // A theorem is worth most, and then a proof for all ballots. Otherwise the latest is widest.
+        // A theorem is worth most, and then a proof for all ballots. Else the latest is widest.
         let rank = |found: &Evidence| (found.theorem().is_none(), found.ballots().is_none());
         within_bounds.min_by_key(|(evidence, _)| rank(evidence)).and_then(as_proof)
     }

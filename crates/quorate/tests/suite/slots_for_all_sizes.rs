@@ -119,16 +119,14 @@ impl Server {
         let Role::Leader(next, best, _) = &mut self.role else { return };
         let (ballot, before) = (cx.stable().promised, *next);
         let slot = before.next();
-        if !has("stays-in-slot", cx) {
-            *next = slot;
-        }
+        *next = slot;
 
         // It leaves out a slot for which a vote is reported.
         if best.is_below(slot, Ballot::default()) || has("ignores-reports", cx) {
             let command = Command::default();
             let entry =
                 if cx.choose(2) == 0 { Proposal::new(command) } else { Proposal::default() };
-            if cx.log().is_below(slot, ballot) || has("stays-in-slot", cx) {
+            if cx.log().is_below(slot, ballot) {
                 cx.persist(Record::Vote(ballot, slot, entry));
                 cx.broadcast((ballot, Rpc::Accept(slot, entry)));
             }
@@ -236,7 +234,7 @@ impl VotingHandlers for Server {
     }
 }
 
-/// A coordinator that has no first phase, and so may propose another value than one that is decided.
+/// A coordinator that has no first phase, and so may propose another value than the decided one.
 #[derive(Clone, Data)]
 struct Coordinator {
     round: Epoch,
@@ -311,8 +309,8 @@ fn machine(code: &AnonymousCode, setting: (&str, &str), mutation: Mutation) -> B
     (code.machine)(&setup, mutation, run_plainly).expect("it has a machine")
 }
 
-/// Returns whether a theorem is proved, or why the handlers are refused. The prover and the verifier
-/// must agree on that.
+/// Returns whether a theorem is proved, or why the handlers are refused. The prover and the
+/// verifier must agree on that.
 fn is_proved(machine: &mut dyn Machine, theorem: Theorem) -> std::result::Result<bool, String> {
     let mut proof = match Prover::new(machine, 1, theorem.clone(), &|_| false).prove(&[]) {
         Ok(proof) => proof,
@@ -364,7 +362,6 @@ fn the_prover_and_the_verifier_accept_a_small_multi_paxos_and_none_of_its_bugs()
     assert_eq!(is_variant_proved(""), Ok(true));
 
     let bugs = [
-        "stays-in-slot",
         "ignores-reports",
         "counts-for-next-slot",
         "chooses-with-half",

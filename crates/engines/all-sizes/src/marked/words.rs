@@ -202,8 +202,8 @@ impl<'a> Writer<'a> {
                 broadcast itself, and lead only once in a term"
                 .into(),
             Alarm::AppliesWithoutQuorum if self.rules.has_marked_slot => "a process may apply an \
-                entry that no quorum is known to have; a leader must commit or learn it in the step \
-                in which reached_by or accepted_through has found that quorum"
+                entry that no quorum is known to have; a leader must commit or learn it in the \
+                step in which reached_by or accepted_through has found that quorum"
                 .into(),
             Alarm::AppliesWithoutQuorum => "a process may apply an entry that no quorum is known \
                 to have; a leader must get its commit index from reached_by of a q.Indices \

@@ -3,7 +3,7 @@
 
 use alloc::vec::Vec;
 
-use quorate_kernel::{Bits, Data, Domain, Process, Value};
+use quorate_kernel::Value;
 
 use super::dialogue;
 use super::index::Index;
@@ -11,6 +11,7 @@ use super::log::{Log, Payload};
 use super::names::Name;
 use super::opaque::{Content, Opaque};
 use super::replica::Replica;
+use super::submission::Submission;
 use super::symbols::Meaning;
 
 /// A command of some client.
@@ -21,31 +22,6 @@ pub type Commands = Opaque<Vec<Submission>>;
 
 /// The values that were submitted to one process. The k-th is its command number k.
 pub type Outbox = Opaque<Vec<Value>>;
-
-/// The real data of a [`Command`].
-#[derive(Clone, Copy, Default, Data)]
-#[data(except(Bits))]
-pub struct Submission {
-    /// The process to which it was submitted.
-    pub client: Process,
-    /// Its number among the commands of that process, from 1.
-    pub number: u16,
-    /// The value that it writes.
-    pub value: Value,
-}
-
-/// The client of a command in a message is its sender, and so takes no bits.
-impl Bits for Submission {
-    fn bits(&self, domain: Domain) -> u32 {
-        (self.number, self.value).bits(domain)
-    }
-
-    fn flip(&mut self, bit: u32, domain: Domain) {
-        let mut sent = (self.number, self.value);
-        sent.flip(bit, domain);
-        (self.number, self.value) = sent;
-    }
-}
 
 impl Content for Submission {
     const NOUN: &'static str = "a command";

@@ -1,12 +1,14 @@
 //! The handlers of an anonymous protocol, and all that they can do.
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::fmt::{self, Debug};
 
 use quorate_kernel::{
     Ballot, Bits, Context, Cost, Data, Description, Epoch, Fields, Figure, Group, Message,
-    Mutation, Problem, Process, Reflect, Renamed, Request, RuleId, Setup, Stable, Value,
+    Mutation, Problem, Process, ProcessSet, Reflect, Renamed, Request, RuleId, Setup, Stable,
+    Value,
 };
 
 use super::dialogue::{self, Followed};
@@ -15,8 +17,16 @@ use super::machine::{Applied, Audience, Commit, Handle, Party};
 use super::names::Name;
 use super::patterns::ballot_of;
 use super::problem::VotingProblem;
-use super::protocol::Voting;
 use crate::formula::Threshold;
+
+/// The protocol that runs the handlers `H`.
+#[derive(Clone, Data)]
+#[data(except(Fields, Ord, Coded, Message))]
+pub struct Voting<H, Tally = <H as VotingHandlers>::Tally> {
+    pub(super) handlers: H,
+    /// The sets of voters that are not empty. The handlers cannot reach this field.
+    pub(super) voters: BTreeMap<Tally, ProcessSet>,
+}
 
 /// One process of a consensus protocol or of a replicated log, or one part of the former, that
 /// never learns a number of a process or a size.

@@ -5,13 +5,14 @@ use alloc::vec::Vec;
 use quorate_kernel::{Data, Epoch, Notation, Process, Term, Value};
 use quorate_problems::{EntrySummary, LogOutput, LogPosition, ReplicatedLog};
 
-use super::commands::{Command, Submission};
+use super::commands::Command;
 use super::context::{VotingContext, VotingHandlers};
 use super::dialogue::{self, Followed};
 use super::index::Index;
 use super::marked_slot::{Held, Place};
 use super::opaque::{Content, Opaque};
 use super::replica::{Replica, Sequence, WithLog};
+use super::submission::Submission;
 use super::symbols::Meaning;
 
 /// A sequence of transactions. It is a field of the [stable storage](WithLog), and may be sent.

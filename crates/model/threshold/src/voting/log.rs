@@ -7,15 +7,13 @@ use alloc::vec::Vec;
 
 use quorate_kernel::engine::epoch_of;
 use quorate_kernel::{Data, Epoch, Notation, Process, ProcessSet, Term, Value};
-use quorate_problems::{EntrySummary, LogOutput, LogPosition, Membership};
+use quorate_problems::{EntrySummary, LogOutput, Membership};
 
-use super::commands::Submission;
 use super::dialogue::{self, Followed};
 use super::index::Index;
 use super::machine::{Answer, Handle, LogQuestion, Question};
 use super::opaque::{Content, Opaque};
 use super::patterns::{ballot_of, number_of};
-use super::replica::{Replica, Sequence};
 use super::symbols::Meaning;
 
 /// The entries of a process. It is a field of the [stable storage](super::WithLog), and a handler
@@ -99,7 +97,7 @@ impl Entry {
     }
 
     /// Returns the output that reports this entry as applied in `slot`.
-    fn to_output(&self, slot: u64) -> LogOutput {
+    pub(super) fn to_output(&self, slot: u64) -> LogOutput {
         match &self.item {
             Payload::Noop => LogOutput::Noop { slot },
             Payload::Command(client, number, value) => LogOutput::Command {
@@ -308,41 +306,5 @@ impl Log {
             return Fit::Known;
         }
         Fit::New((previous_index + same as u64, entries[same..].to_vec()).into())
-    }
-}
-
-impl Replica for Log {
-    const FOLLOWED: Followed = Followed::Chains;
-    const REQUIREMENT_COUNT: usize = 3;
-
-    fn chain(&self) -> Option<&Log> {
-        Some(self)
-    }
-
-    fn summaries(&self) -> Vec<EntrySummary> {
-        self.real.iter().map(Entry::summary).collect()
-    }
-
-    fn has(&self, command: Submission, through: u64) -> bool {
-        self.real.iter().zip(1..=through).any(|(entry, _)| match entry.item {
-            Payload::Command(client, number, _) => {
-                (client, number) == (command.client, command.number)
-            }
-            Payload::Noop | Payload::Members(_) => false,
-        })
-    }
-}
-
-impl Sequence for Log {
-    fn end(&self) -> Index {
-        self.last_index()
-    }
-
-    fn position(&self, index: Index) -> LogPosition {
-        self.term_at(index).map(|term| LogPosition::new(index.real, term)).unwrap_or_default()
-    }
-
-    fn output(&self, slot: u64) -> LogOutput {
-        self.real[slot as usize - 1].to_output(slot)
     }
 }

@@ -13,10 +13,11 @@ use super::dialogue::{self, Followed};
 use super::index::Index;
 use super::log::{Edit, Entries, Entry, Fit, Log, Payload};
 use super::machine::{Applied, Audience, Commit, Question};
-use super::marked_slot::{self, Held};
+use super::marked_slot::Held;
 use super::names::{Indices, Name};
 use super::patterns::number_of;
 use super::replica::{Replica, Sequence, WithLog};
+use super::slot_questions;
 use super::symbols::Meaning;
 use crate::formula::Threshold;
 
@@ -163,7 +164,7 @@ where
                 return last_index;
             }
             table.set(self.me(), last_index);
-            return marked_slot::index_of_quorum(table.register(), threshold);
+            return slot_questions::index_of_quorum(table.register(), threshold);
         }
         if dialogue::is_in_proof() {
             table.set(self.me(), last_index);

@@ -188,7 +188,7 @@ pub enum Question {
     IsMarked(u64),
     /// Asks for the `Truth` of whether a process is the owner.
     IsOwner(Party),
-    /// Asks for the `Number` 0, 1 or 2 if this ballot is below the marked one, is that, or is above.
+    /// Asks for the `Number` 0, 1 or 2 if this ballot is below, equal to or above the marked one.
     Place(u64),
     /// Asks what [`Question::IsMarked`] does, of an epoch that has one leader by an order that no
     /// handler can choose. The owner is then the leader of the marked ballot.

@@ -32,15 +32,17 @@ mod replica;
 mod reports;
 mod roles;
 mod slot_context;
+mod slot_questions;
 #[cfg(test)]
 mod slot_tests;
 mod slots;
 mod step;
+mod submission;
 mod symbols;
 mod timers;
 
-pub use self::commands::{Command, Commands, Outbox, Submission};
-pub use self::context::{Voters, VotingContext, VotingHandlers};
+pub use self::commands::{Command, Commands, Outbox};
+pub use self::context::{Voters, Voting, VotingContext, VotingHandlers};
 pub use self::first_ballot::First;
 pub use self::history::{Change, History, Transaction, TransactionData};
 pub use self::index::Index;
@@ -48,7 +50,7 @@ pub use self::log::{Edit, Entries, Entry, Log, Payload, Slice};
 pub use self::names::{Answers, Indices, Name, Votes};
 pub use self::opaque::{Opaque, Shown, ShownFlag, ShownTerm};
 pub use self::problem::VotingProblem;
-pub use self::protocol::{NoVoters, Voting, VotingConfig, VotingPart};
+pub use self::protocol::{NoVoters, VotingConfig, VotingPart};
 pub use self::replica::WithLog;
 pub use self::reports::Reports;
 pub use self::roles::{Anonymous, AnonymousCode, Catch};
@@ -56,3 +58,4 @@ pub use self::slots::{
     Acceptors, Chosen, Proposal, Proposals, ProposalsData, ProposedCommand, ReportedVotes,
     SlotVotes,
 };
+pub use self::submission::Submission;

@@ -2,12 +2,11 @@
 
 use quorate_kernel::{Context, Epoch, Group};
 
-use super::context::{TimerUse, VotingContext, VotingHandlers};
+use super::context::{TimerUse, Voting, VotingContext, VotingHandlers};
 use super::dialogue;
 use super::machine::{Audience, Party, Question};
 use super::names::{Answers, Name, Votes};
 use super::opaque::{Content, Opaque, Shown};
-use super::protocol::Voting;
 use super::symbols::Meaning;
 use crate::formula::Threshold;
 

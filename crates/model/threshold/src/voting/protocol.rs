@@ -13,7 +13,7 @@ use quorate_kernel::{
 use quorate_problems::ReplicatedLog;
 
 use super::context::{
-    Host, InputOf, LogEffect, OutputOf, RecordOf, TimerUse, VotingContext, VotingHandlers,
+    Host, InputOf, LogEffect, OutputOf, RecordOf, TimerUse, Voting, VotingContext, VotingHandlers,
     has_first_leader,
 };
 use super::first_ballot::First;
@@ -21,15 +21,6 @@ use super::machine::{Audience, Party};
 use super::names::Name;
 use super::problem::VotingProblem;
 use crate::formula::Threshold;
-
-/// The protocol that runs the handlers `H`.
-#[derive(Clone, Data)]
-#[data(except(Fields, Ord, Coded, Message))]
-pub struct Voting<H, Tally = <H as VotingHandlers>::Tally> {
-    handlers: H,
-    /// The sets of voters that are not empty. The handlers cannot reach this field.
-    voters: BTreeMap<Tally, ProcessSet>,
-}
 
 /// The [`Tally`](VotingHandlers::Tally) of handlers that count nobody, such as an acceptor.
 #[derive(Clone, Copy, Data)]

@@ -7,13 +7,12 @@ use core::cell::OnceCell;
 
 use quorate_kernel::{Ballot, Context, Epoch, Figure, Group, Mutation, Process, RuleId, Stable};
 
-use super::context::{Host, LogEffect, OutputOf, RecordOf, TimerUse, VotingHandlers};
+use super::context::{Host, LogEffect, OutputOf, RecordOf, TimerUse, Voting, VotingHandlers};
 use super::dialogue::{self, Followed, Running};
 use super::first_leader::{STANDING, Standing};
 use super::machine::{Audience, Party, Question};
 use super::names::Name;
 use super::patterns::{Patterns, ballot_of, number_of};
-use super::protocol::Voting;
 use super::symbols::Meaning;
 use crate::formula::Threshold;
 

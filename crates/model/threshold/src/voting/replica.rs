@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 use quorate_kernel::Stable;
 use quorate_problems::{EntrySummary, LogOutput, LogPosition};
 
-use super::commands::Submission;
 use super::dialogue::Followed;
 use super::index::Index;
-use super::log::Log;
+use super::log::{Entry, Log, Payload};
 use super::marked_slot::Held;
+use super::submission::Submission;
 
 /// The stable storage of a process that replicates a log.
 pub trait WithLog: Stable {
@@ -57,4 +57,40 @@ pub trait Sequence: Replica {
 
     /// Returns the output that applies the real entry in a slot.
     fn output(&self, slot: u64) -> LogOutput;
+}
+
+impl Replica for Log {
+    const FOLLOWED: Followed = Followed::Chains;
+    const REQUIREMENT_COUNT: usize = 3;
+
+    fn chain(&self) -> Option<&Log> {
+        Some(self)
+    }
+
+    fn summaries(&self) -> Vec<EntrySummary> {
+        self.real.iter().map(Entry::summary).collect()
+    }
+
+    fn has(&self, command: Submission, through: u64) -> bool {
+        self.real.iter().zip(1..=through).any(|(entry, _)| match entry.item {
+            Payload::Command(client, number, _) => {
+                (client, number) == (command.client, command.number)
+            }
+            Payload::Noop | Payload::Members(_) => false,
+        })
+    }
+}
+
+impl Sequence for Log {
+    fn end(&self) -> Index {
+        self.last_index()
+    }
+
+    fn position(&self, index: Index) -> LogPosition {
+        self.term_at(index).map(|term| LogPosition::new(index.real, term)).unwrap_or_default()
+    }
+
+    fn output(&self, slot: u64) -> LogOutput {
+        self.real[slot as usize - 1].to_output(slot)
+    }
 }

@@ -17,7 +17,7 @@ use quorate_kernel::{
     Composition, Domain, Message, Mutation, Part, Protocol, Setup, Style, Term, Value, humanise,
 };
 
-use super::context::{LogEffect, VotingContext, VotingHandlers, has_first_leader};
+use super::context::{LogEffect, Voting, VotingContext, VotingHandlers, has_first_leader};
 use super::dialogue::{self, Followed};
 use super::first_leader::{self, Standing};
 use super::machine::{
@@ -27,7 +27,7 @@ use super::machine::{
 use super::opaque::Opaque;
 use super::patterns::{Patterns, number_of};
 use super::problem::VotingProblem;
-use super::protocol::{Voting, VotingConfig};
+use super::protocol::VotingConfig;
 use super::recorder::Recorder;
 use super::step::{
     DISK, FIRST_MEMORY_SLOT, MEMORY, NEXT_INPUT, Shared, Step, fields_text, run_handler,

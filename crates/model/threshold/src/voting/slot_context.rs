@@ -8,8 +8,9 @@ use quorate_problems::{LogOutput, ReplicatedLog};
 use super::context::{VotingContext, VotingHandlers};
 use super::dialogue;
 use super::index::Index;
-use super::marked_slot::{self, Held, Place, Span};
+use super::marked_slot::{Held, Place, Span};
 use super::replica::WithLog;
+use super::slot_questions;
 use super::slots::{Acceptors, Chosen, Proposal, Proposals, ProposalsData, SlotVotes};
 use super::symbols::Meaning;
 use crate::formula::Threshold;
@@ -21,8 +22,8 @@ impl<H> VotingContext<'_, H>
 where
     H: VotingHandlers<Problem = ReplicatedLog, Stable: WithLog<Log = SlotVotes>>,
 {
-    /// Returns the last slot in which this process has voted, or 0. A proof knows nothing of it, and
-    /// so need not run the step once for each content of the disk.
+    /// Returns the last slot in which this process has voted, or 0. A proof knows nothing of it,
+    /// and so need not run the step once for each content of the disk.
     pub fn last_voted_slot(&self) -> Index {
         if dialogue::is_in_proof() {
             return Index::of(Meaning::Unknown);
@@ -43,7 +44,7 @@ where
             if after.span().reaches_marked() {
                 return Index::of(Meaning::Span(Span::FROM_MARKED));
             }
-            return marked_slot::index_of_quorum(acceptors.register(), threshold);
+            return slot_questions::index_of_quorum(acceptors.register(), threshold);
         }
 
         let needed = threshold.in_group(self.host.group());

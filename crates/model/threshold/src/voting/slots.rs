@@ -7,14 +7,16 @@ use alloc::vec::Vec;
 use quorate_kernel::{Ballot, Data, Notation, Process, ProcessSet, Term, Value};
 use quorate_problems::LogOutput;
 
-use super::commands::{Command, Commands, Outbox, Submission};
+use super::commands::{Command, Commands, Outbox};
 use super::dialogue::{self, Followed};
 use super::index::Index;
 use super::machine::Question;
-use super::marked_slot::{Held, Place, Span, meaning_if_empty};
+use super::marked_slot::{Held, Place, Span};
 use super::names::Name;
 use super::opaque::{Content, Opaque};
 use super::replica::Replica;
+use super::slot_questions::meaning_if_empty;
+use super::submission::Submission;
 use super::symbols::Meaning;
 
 /// What is proposed for a slot: a command, or the default, which is a no-op.

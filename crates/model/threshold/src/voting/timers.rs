@@ -33,7 +33,7 @@ pub(super) fn write<T: Data + Reflect + Renamed>(
         return Err("the id of a timer has a ballot; use one id, and set it again".into());
     }
 
-    // Two ids that are equal in a run must have one pattern, or a cancellation would miss its timer.
+    // Ids that are equal in a run must have one pattern, or a cancellation would miss its timer.
     let is_by_name = matches!(used, TimerUse::SetOne | TimerUse::CancelSome);
     if count > 0 && (!is_by_name || has_data || !running.names.is_empty()) {
         return Err("the id of a timer has a name, an index or a command; use one id, or \

@@ -292,9 +292,10 @@ fn check<H: Probe>(program: &[u8], before: &Operands, slot: Slot, classes: &Oper
         }
 
         let has_output = |is_marked| {
-            recorder.log_effects.iter().any(
-                |effect| matches!(effect, LogEffect::Applied(entry) if entry.is_marked == is_marked),
-            )
+            recorder.log_effects.iter().any(|effect| match effect {
+                LogEffect::Applied(entry) => entry.is_marked == is_marked,
+                _ => false,
+            })
         };
         let is_sent = |real: &Note| {
             recorder.sends.iter().any(|(_, class)| match (class, real) {

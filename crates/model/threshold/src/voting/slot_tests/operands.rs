@@ -252,7 +252,10 @@ impl Slot {
             }
             _ => includes(given, exact),
         };
-        let has_history = |class: &History, real: &History| matches!(meaning(class), Meaning::History(held, _) if held == self.history(real));
+        let has_history = |class: &History, real: &History| match meaning(class) {
+            Meaning::History(held, _) => held == self.history(real),
+            _ => false,
+        };
         let has_latest = match meaning(&classes.reports) {
             Meaning::Reports(_, place) => {
                 let latest = classes.reports.real.values().map(|(_, history)| meaning(history));
