@@ -41,6 +41,8 @@ class Choices:
     conditions: frozenset[str] = frozenset()
     #: Whether the question makes links FIFO, so that the order of sending counts.
     is_fifo: bool = False
+    #: Whether it makes links strong, so that a crash cannot take back what has been sent.
+    has_strong_links: bool = False
     #: Whether all code is watched for calls that reach the outside, and not only packages.
     watches_all_code: bool = False
 

@@ -23,11 +23,11 @@ use pyo3::types::{PyDict, PyFrozenSet};
 use quorate::ballot_certificate::{CertificateFile, Verified};
 use quorate::internal::NEVER;
 use quorate::internal::{Resources, ask_unwatched, replay_within, watched};
-use quorate::kernel::{Assumption, Timing};
+use quorate::kernel::{Assumption, Links, Timing};
 use quorate::prelude::Max;
 use quorate::question::Bounds;
 use quorate::script::{Event, Lie, Strategy};
-use quorate::trace::{Outcome, Trace};
+use quorate::trace::{self, Outcome, Trace};
 use quorate::verdict::{JobOutcome, JobRecord, Note};
 use quorate::{Catalogue, CatalogueEntry, Error, Method, Progress, Question, Stop, Verdict};
 use quorate_checker::StopReason;
@@ -112,6 +112,7 @@ pub(crate) fn in_session<T>(
 enum Choice {
     Conditions(Vec<String>),
     Fifo,
+    StrongLinks,
     OrderedMessages,
     Assumed(Assumption),
     ItsSize,
@@ -126,6 +127,7 @@ impl Choice {
                 keywords.set_item("conditions", PyFrozenSet::new(py, texts)?)
             }
             Self::Fifo => keywords.set_item("is_fifo", true),
+            Self::StrongLinks => keywords.set_item("has_strong_links", true),
             Self::OrderedMessages => {
                 keywords.set_item("ordered", PyFrozenSet::new(py, [MESSAGES])?)
             }
@@ -202,6 +204,10 @@ impl Class {
             question.source_hash = Some(hash?);
         }
 
+        if question.model.links == Some(Links::Strong) {
+            self.choose(&mut catalogue, Choice::StrongLinks)?;
+        }
+
         // A script may name a lie by a number that exists only if dicts have their order.
         let is_numbered =
             |event: &Event| matches!(event, Event::Lie { content: Lie::Index(_), .. });
@@ -266,7 +272,14 @@ impl Class {
         let is_fifo = trace.header.time.as_ref().is_some_and(|time| time.fifo);
         let resources = Question::default().start();
         let replay = |catalogue: &Catalogue| replay_within(catalogue, trace, &resources);
-        confined(|| self.finished(self.answer(catalogue.clone(), is_fifo, &resources, replay)))?
+        let answer = || {
+            let mut catalogue = catalogue.clone();
+            if trace.header.time.as_ref().is_some_and(|time| time.links == trace::Links::Strong) {
+                self.choose(&mut catalogue, Choice::StrongLinks)?;
+            }
+            self.answer(catalogue, is_fifo, &resources, replay)
+        };
+        confined(|| self.finished(answer()))?
     }
 
     /// Verifies a certificate.

@@ -380,3 +380,15 @@ class Computing(q.Protocol, n=1, f=0):
 def test_a_value_outside_the_attributes_of_a_process_prevents_a_proof(protocol):
     with pytest.raises(q.QuestionError, match="A condition cannot see"):
         q.check(protocol, require="never x = 2")
+
+
+class Buffering(q.Protocol, n=1, f=0):
+    def start(self):
+        self.buffer = b""
+
+    def on_input(self):
+        self.buffer = bytes([1])
+
+
+def test_a_condition_is_not_proved_of_the_content_of_bytes():
+    assert q.check(Buffering, require="never buffer has 1").outcome == "inconclusive"

@@ -269,6 +269,8 @@ class Inspection:
         self.uses_clock = False
         #: Whether replayed code may tell an object from its copy, by `is` or `id`.
         self.uses_identity = False
+        #: The line of such an `is`, by the name of each function that has one.
+        self.identity_tests: dict[str, Place] = {}
 
         #: Each shared container or namespace, with a shallow copy. Its parts have entries too.
         self._copies: list[tuple[Any, Any, Use]] = []
@@ -752,6 +754,7 @@ class Inspection:
                     return
 
         self.uses_identity = True
+        self.identity_tests[function.__name__] = place
         if not self._allows_any_code:
             raise NeedsReplay(f"{message} {advice}", place)
 

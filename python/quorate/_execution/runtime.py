@@ -9,6 +9,7 @@ import traceback
 from collections.abc import Iterator
 
 from quorate import _core
+from quorate._api.roles import PREDICATE
 from quorate._design.design import Design
 from quorate._design.predicates import Predicate
 from quorate._design.replayed_roles import retry_for
@@ -22,6 +23,7 @@ from quorate._freezing.objects import Record, new_codec
 from quorate._freezing.orders import EVERY_HOLDER, Orders
 from quorate._printable import encodable
 from quorate._retry import Choices, Retry
+from quorate._source.places import Place
 
 
 class Runtime:
@@ -42,6 +44,12 @@ class Runtime:
         self.first_disks = {role: self._first_disk(role) for role in design.all_roles}
         #: Whether the order in which a handler sends its messages can be observed.
         self.is_fifo = design.model.fifo or choices.is_fifo
+        #: Whether a message that is not yet sent differs from one that is slow or lost in a crash.
+        self.sees_sends = (
+            design.model.links == "strong"
+            or choices.has_strong_links
+            or any(predicate.view.sees_messages for predicate in design.predicates)
+        )
 
         self.outside: Outside = earlier.outside if earlier else Outside()
         # To find the state of large packages takes long, and depends only on the design.
@@ -53,6 +61,8 @@ class Runtime:
         self.conditions = TestedFields(choices.conditions, design)
         #: The attributes that some predicate reads, or `None` if one may read all.
         self.watched_attributes = self._watched_attributes()
+        #: The line of an `is` in a predicate, or in a function that it calls.
+        self.identity_test = self._identity_test()
         #: The names of the roles that have opened a SQLite database, in any attempt.
         self.roles_with_sqlite: set[str] = earlier.roles_with_sqlite if earlier else set()
         #: Whether an engine has asked for the messages of a traitor.
@@ -95,6 +105,12 @@ class Runtime:
                     return None
                 watched.update(reads)
         return watched
+
+    def _identity_test(self) -> Place | None:
+        for name, place in self.design.inspection.identity_tests.items():
+            if PREDICATE.fullmatch(name) or name in (self.watched_attributes or ()):
+                return place
+        return None
 
     def retry_for(self, error: NeedsReplay) -> Retry | NeedsReplay:
         """Returns the `Retry` that avoids an error, or the error itself if no replay can."""

@@ -58,6 +58,7 @@ from quorate._execution.replay.live_process import (
 )
 from quorate._execution.replay.states import BEYOND_BOUNDS, HISTORY, OPTIONAL, Hidden
 from quorate._execution.replay.with_floats import Event, FloatRepetition
+from quorate._execution.runtime import Runtime
 from quorate._execution.stacks import waiting_frame, waiting_place
 from quorate._freezing.objects import Record, attributes_of
 from quorate._source.places import PACKAGE, Place, is_library, is_of_python
@@ -424,13 +425,13 @@ class ReplayExecutor(Executor):
             live.poll(call)
         first = len(live.marks)
         watched = self._runtime.watched_attributes
-        watch = _Watch(self._design, live, watched) if callbacks is None else None
+        watch = _Watch(self._runtime, live, watched) if callbacks is None else None
 
         # A condition does not divide steps, because a saved run must repeat without it.
         tested = self._runtime.conditions
         wider = None
         if watch and watched is not None and not tested.names <= watched:
-            wider = _Watch(self._design, live, watched | tested.names)
+            wider = _Watch(self._runtime, live, watched | tested.names)
 
         while not live.is_idle() and len(live.marks) != callbacks:
             live.run_callback()
@@ -696,10 +697,13 @@ def visible(live: Live, name: str) -> Any:
 class _Watch:
     """Finds the callback before which a step must stop, so that predicates see every state."""
 
-    def __init__(self, design: Design, live: Live, watched: set[str] | None) -> None:
+    def __init__(self, runtime: Runtime, live: Live, watched: set[str] | None) -> None:
         self._live = live
         self._watched = watched
-        self._durable = design.durable_names
+        self._durable = runtime.design.durable_names
+        self._sees_sends = runtime.sees_sends
+        self._identity_test = runtime.identity_test
+        self._sees_waits = watched is None or not watched.isdisjoint(("suspended", WAITING))
         self._seen = self._snapshot()
         self._has_changed = False
         self._has_sent = False
@@ -710,20 +714,40 @@ class _Watch:
         watched = self._watched
         names = [name for name in live.attributes if watched is None or name in watched]
         values = [visible(live, name) for name in names]
+        if self._identity_test:
+            pairs = zip(names, values, strict=True)
+            self._refuse_aliases([name for name, value in pairs if type(value) is not Hidden])
+
         # Nothing tells whether an object has changed, so each foreign callback may have.
         has_objects = any(type(value) is Hidden for value in values)
-        foreign = sum(mark.is_foreign for mark in live.marks) if has_objects else 0
-        outputs = sum(effect[0] == "output" for effect in live.step.effects)
+        marks = live.marks if has_objects else []
+        foreign = sum(mark.is_foreign or mark.may_end_future for mark in marks)
+
+        kinds = ("output", "send", "broadcast") if self._sees_sends else ("output",)
+        effects = sum(effect[0] in kinds for effect in live.step.effects)
+        waits = sorted(live.waits) if self._sees_waits else []
 
         disk = [visible(live, name) for name in self._durable if name in live.attributes]
-        return (names, values, foreign, outputs), disk
+        return (names, values, foreign, effects, waits), disk
+
+    def _refuse_aliases(self, names: list[str]) -> None:
+        """Refuses an `is` in a predicate if these plain attributes share an object."""
+        live = self._live
+        try:
+            live.step.group.codec.freeze([live.attributes[name] for name in names], True)
+        except _core.Aliased:
+            raise ProtocolError(
+                "A predicate gets copies of plain data, so `is` cannot see that an object is "
+                "shared. Write == or !=, or assert it in a handler.",
+                self._identity_test,
+            ) from None
 
     def has_missed_a_state(self) -> bool:
         """Returns true if the latest callback should have begun a step of its own."""
         live = self._live
         has_sent = self._has_sent
         self._has_sent = any(effect[0] in ("send", "broadcast") for effect in live.step.effects)
-        if not live.marks[-1].is_foreign:
+        if not (live.marks[-1].is_foreign or live.marks[-1].may_end_future):
             return False
 
         view, disk = self._snapshot()

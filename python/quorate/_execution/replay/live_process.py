@@ -82,6 +82,9 @@ _OUTSIDE = {
     "starts a subprocess": "subprocess_exec subprocess_shell",
 }
 
+#: The callbacks of `asyncio` that cancel a future.
+_CANCELLATIONS = ("_on_timeout", "cancel")
+
 
 class Mark(NamedTuple):
     """What one callback was, and what was possible just before it."""
@@ -92,6 +95,8 @@ class Mark(NamedTuple):
     #: Whether that event could have been an interruption or a plain handler, which another task
     #: might have seen.
     may_be_interrupted: bool
+    #: Whether it is one of `asyncio` that may have ended a future, which a predicate may hold.
+    may_end_future: bool
 
 
 @dataclasses.dataclass
@@ -163,7 +168,8 @@ class _Loop(EventLoop):
         # It works on the same request as the code that has made it.
         if _request.get() is not None:
             self.requests[task] = _request.get()
-        if type(coroutine) is Awaitable and _is_called_from("gather", "wait_for"):
+        is_only_wait = type(coroutine) is Awaitable and coroutine.coroutine is None
+        if is_only_wait and _is_called_from("gather", "wait_for"):
             self.private_tasks.add(task)
         return task
 
@@ -609,7 +615,10 @@ class Live:
         task: Any = getattr(callback, "__self__", None)
         is_step = isinstance(task, asyncio.Task) and getattr(callback, "__name__", "") != "cancel"
         is_foreign = self._is_foreign(callback, is_step)
-        self.marks.append(Mark(bool(is_foreign), may_be_overlapped, may_be_interrupted))
+        is_cancellation = getattr(callback, "__name__", "") in _CANCELLATIONS
+        may_end_future = is_foreign is None or is_cancellation
+        mark = Mark(bool(is_foreign), may_be_overlapped, may_be_interrupted, may_end_future)
+        self.marks.append(mark)
         if is_step:
             self.last_task = task
             if task in self._handler_tasks:
@@ -656,8 +665,8 @@ class Live:
         if not (is_of_wait or is_of_future or module.startswith("asyncio.")):
             return True
 
-        if name in ("_on_timeout", "cancel"):
-            # In a process that does nothing else, nobody can see the cancelled future.
+        if name in _CANCELLATIONS:
+            # In a process that does nothing else, no handler can see the cancelled future.
             return len(self._loop.tasks) > 1 or self._is_listening() or self._expects_interruption()
         if name == "_set_result_unless_cancelled" or is_of_wait:
             return False

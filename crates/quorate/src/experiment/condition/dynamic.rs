@@ -563,8 +563,8 @@ pub(super) fn has(content: &Term, wanted: &Term, name: &str) -> Match {
         }
         // A term has the name of a member of an `Enum`, and not the data that it stands for.
         Term::Node(Node { members: [_, ..], .. }) => true,
-        // A range has only its ends.
-        Term::Node(Node { name: "range", .. }) => true,
+        // A range has only its ends, and bytes are kept as a text.
+        Term::Node(Node { name: "range" | "bytes", .. }) => true,
         _ => compare(term, wanted) == Some(Ordering::Equal),
     };
     Match::from(content.any(&may_be_meant) || has_hidden_object(content)).min(Match::Unclear)
