@@ -34,12 +34,15 @@ use quorate_trace::Trace;
 use quorate_trace::text::{grouped, ms_text};
 
 use crate::experiment::{Experiment, NEVER};
-use crate::phrase::{count, each};
+use crate::phrase::{abridged, count, each};
 use crate::question::{Keyword, Question, SEARCHED_MAX};
 use crate::script::{Message, Strategy};
 
 /// The most groups that a note lists.
 const GROUPS_SHOWN: usize = 4;
+
+/// The columns of a note, which is indented.
+const NOTE_WIDTH: usize = 96;
 /// The most kinds of messages, timers or tasks of a library that a note lists.
 const KINDS_SHOWN: usize = 12;
 /// The most kinds of facts of a library that a note lists.
@@ -454,9 +457,7 @@ pub enum Note {
     // These notes are about a proof for every n and f.
     #[display("It is also proved for {sizes}{}.", except_for(except))]
     AlsoProved { sizes: Sizes, except: Vec<&'static str> },
-    #[display("{}", with_first_line_wrapped(&format!(
-        "For {sizes}, a theorem proves {}.", names.join(", ")
-    )))]
+    #[display("{}", partly_proved(sizes, names))]
     PartlyProved { sizes: Sizes, names: Vec<&'static str> },
     #[display("Other values of n and f may fail: there is no proof for {_0}.")]
     OtherSizeMayBreak(Sizes, Box<Question>),
@@ -895,6 +896,13 @@ fn seen(coverage: &Coverage) -> String {
         parts.push("no panic".into());
     }
     parts.join("; ")
+}
+
+/// Says in one line which requirements a theorem proves, as a clean verdict has only six.
+fn partly_proved(sizes: &Sizes, names: &[&str]) -> String {
+    let start = format!("For {sizes}, a theorem proves");
+    let room = NOTE_WIDTH.saturating_sub(start.chars().count() + " .".len());
+    format!("{start} {}.", abridged(names, ", ", room))
 }
 
 /// Lists the first few of some group sizes, and counts the rest.
