@@ -98,8 +98,14 @@ pub(super) fn verify_text(catalogue: &Catalogue, text: &str) -> Result<Saved<Ver
     let has_code = catalogue.find(name).is_some();
     if has_code {
         let experiment = Experiment::new(catalogue, &code).map_err(|error| error.to_string())?;
-        let automaton = extract(&experiment, theorem.faults, theorem.has_restarts);
-        let automaton = automaton.map_err(|error| error.to_string())?;
+        let automaton = match extract(&experiment, theorem.faults, theorem.has_restarts) {
+            Ok(automaton) => automaton,
+            // The protocol has no automaton any more, because the prover for ballots takes it.
+            Err(_) if experiment.code.anonymous.is_some() => {
+                return Ok(Saved::Outdated(Box::new(code.bare().all_sizes())));
+            }
+            Err(error) => return Err(error.to_string()),
+        };
         if automaton != certificate.automaton {
             return Err(format!("its automaton is not that of the code of {code}"));
         }
