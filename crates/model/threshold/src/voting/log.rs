@@ -240,7 +240,8 @@ impl Log {
         Slice { previous_term, previous_index, entries }.into()
     }
 
-    /// Makes a change. [`Stable::apply`] calls this with the edit of its record.
+    /// Makes a change. [`Stable::apply`](quorate_kernel::Stable::apply) calls this with the edit of
+    /// its record.
     pub fn apply(&mut self, edit: &Edit) {
         if dialogue::is_in_proof() {
             match edit.meaning() {
