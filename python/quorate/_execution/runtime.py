@@ -107,6 +107,7 @@ class Runtime:
         return watched
 
     def _identity_test(self) -> Place | None:
+        # The watched names include those of the functions that a predicate calls.
         for name, place in self.design.inspection.identity_tests.items():
             if PREDICATE.fullmatch(name) or name in (self.watched_attributes or ()):
                 return place

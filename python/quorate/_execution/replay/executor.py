@@ -723,6 +723,8 @@ class _Watch:
         marks = live.marks if has_objects else []
         foreign = sum(mark.is_foreign or mark.may_end_future for mark in marks)
 
+        # Otherwise a later send may join the step: a receiver cannot tell a message that is not yet
+        # sent from a slow one, and a crash of its sender may lose it either way.
         kinds = ("output", "send", "broadcast") if self._sees_sends else ("output",)
         effects = sum(effect[0] in kinds for effect in live.step.effects)
         waits = sorted(live.waits) if self._sees_waits else []

@@ -168,6 +168,8 @@ class _Loop(EventLoop):
         # It works on the same request as the code that has made it.
         if _request.get() is not None:
             self.requests[task] = _request.get()
+
+        # One that has a coroutine runs the user's code, whose changes others can see.
         is_only_wait = type(coroutine) is Awaitable and coroutine.coroutine is None
         if is_only_wait and _is_called_from("gather", "wait_for"):
             self.private_tasks.add(task)
