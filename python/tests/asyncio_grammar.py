@@ -2,10 +2,12 @@
 
 The enumeration shares no code with Quorate. It replaces only the selector and the clock of a
 `SelectorEventLoop`. Whenever that loop polls, the selector chooses which replies have come, and
-which of the next timers are due. An *outcome* is the list of notes of a program that has ended.
+which of the next timers are due. An *outcome* is the list of notes of a program that has ended. A
+*moment* is that list between any two callbacks.
 """
 
 import asyncio
+import collections
 import dataclasses
 import enum
 import heapq
@@ -46,11 +48,24 @@ SIMPLE = [
     "log.append({n})",
 ]
 
+#: Notes that several turns make without a new event, or that no task makes.
+BETWEEN_TURNS = [
+    "log.append({n})\nawait asyncio.sleep(0)\nlog.append({n})",
+    "log.append({n})\nawait asyncio.sleep(0)\nawait asyncio.sleep(0)\nlog.append({n})",
+    "log.append({n})\nlog.append({n})",
+    "asyncio.get_running_loop().call_soon(log.append, {n})\nawait asyncio.sleep(0)",
+    "asyncio.get_running_loop().call_later(0, log.append, {n})\nawait asyncio.sleep(1)",
+    "done{n} = asyncio.create_task(asyncio.sleep(0))\n"
+    "done{same}.add_done_callback(lambda _: log.append({same}))\nawait done{same}\nlog.append({n})",
+    "await asyncio.shield(store.echo({n}))\nlog.append({same})",
+    "await asyncio.gather(store.echo({n}), asyncio.sleep(0))\nlog.append({same})",
+]
+
 #: A loop that breaks abandons this generator.
 ROWS = "async def rows(number):\n    try:\n        yield\n    finally:\n        log.append(number)"
 
 
-def draw_program(draw):
+def draw_program(draw, simple=SIMPLE):
     """Returns the source of an `async def main(store, log)`."""
     numbers = itertools.count(1)
     functions = []
@@ -59,7 +74,7 @@ def draw_program(draw):
         statements = []
         for _ in range(draw.choice([1, 1, 2])):
             is_compound = depth == 2 or (depth == 1 and draw.random() < 0.4)
-            statements.append(filled(draw.choice(COMPOUND if is_compound else SIMPLE), depth))
+            statements.append(filled(draw.choice(COMPOUND if is_compound else simple), depth))
             if depth == 2:
                 break
         return textwrap.indent("\n".join(statements), " " * indent)
@@ -179,6 +194,17 @@ class Timer:
     deadline: float
 
 
+class Ready(collections.deque):
+    """The callbacks that are ready. It calls `observe` before each of them runs."""
+
+    observe = None
+
+    def popleft(self):
+        if self.observe:
+            self.observe()
+        return super().popleft()
+
+
 class Loop(asyncio.SelectorEventLoop):
     """The standard loop with a virtual clock, on which a timer is due once its network says so."""
 
@@ -187,6 +213,7 @@ class Loop(asyncio.SelectorEventLoop):
         #: Times in the past, in their order.
         self.past = itertools.count(-(10**9))
         super().__init__(network)
+        self._ready = Ready()
         network.loop = self
 
     def time(self):
@@ -207,23 +234,38 @@ class Loop(asyncio.SelectorEventLoop):
 
 def outcomes(source, runs_max, ties):
     """Returns the set of outcomes of a program, or `None` if it has more than `runs_max` runs."""
+    runs = all_runs(source, runs_max, ties)
+    return runs and {outcome for outcome, _ in runs if outcome is not None}
+
+
+def moments(source, runs_max, ties):
+    """Does what `outcomes` does for the moments of a program."""
+    # Its other tasks go on after it has ended.
+    runs = all_runs(f"{source}    await asyncio.Future()\n", runs_max, ties)
+    return runs and {moment for _, of_run in runs for moment in of_run}
+
+
+def all_runs(source, runs_max, ties):
     namespace = {"asyncio": asyncio}
     exec(source, namespace)
-    found = set()
+    runs = []
     pending = [[]]
     for _ in range(runs_max):
         if not pending:
-            return found
-        outcome = run(namespace["main"], pending.pop(), pending, ties)
-        if outcome is not None:
-            found.add(outcome)
+            return runs
+        runs.append(run(namespace["main"], pending.pop(), pending, ties))
     return None
 
 
 def run(main, prefix, pending, ties):
-    """Makes the run whose choices begin with `prefix`, and adds its other branches to `pending`."""
+    """Makes the run whose choices begin with `prefix`, and returns its outcome and its moments.
+
+    It adds the other branches of that run to `pending`.
+    """
     taken = []
     results = []
+    log = []
+    seen = set()
 
     def choose(options):
         if results:
@@ -236,16 +278,18 @@ def run(main, prefix, pending, ties):
         return options[taken[-1]]
 
     async def whole():
-        log = []
         await main(network, log)
         results.append(tuple(log))
 
     network = Network(choose, ties)
     loop = Loop(network)
+    loop._ready.observe = lambda: seen.add(tuple(log))
     try:
         loop.run_until_complete(whole())
     except Deadlock:
         results.append(None)
+    loop._ready.observe = None
+    seen.add(tuple(log))
 
     # What is left is cancelled, so that nothing is reported when it is collected.
     while tasks := asyncio.all_tasks(loop):
@@ -254,4 +298,4 @@ def run(main, prefix, pending, ties):
         loop.call_soon(loop.stop)
         loop.run_forever()
     loop.close()
-    return results[0]
+    return results[0], seen

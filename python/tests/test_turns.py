@@ -79,6 +79,51 @@ def test_an_invariant_sees_the_state_between_two_turns(protocol):
     assert q.check(protocol).outcome == "violated"
 
 
+class StartsSlowly(q.Protocol, n=1, f=0):
+    async def start(self):
+        self.count = 0
+        await asyncio.sleep(0)
+        self.count += 1
+
+    def on_input(self):
+        self.count += 1
+
+    def invariant_small(self):
+        return self.count <= 2
+
+
+class StartsATask(StartsSlowly):
+    def start(self):
+        self.count = 0
+        self.task = asyncio.create_task(self.add())
+
+    async def add(self):
+        await asyncio.sleep(0)
+        self.count += 1
+
+
+@pytest.mark.parametrize("protocol", [StartsSlowly, StartsATask])
+def test_neither_a_request_nor_a_predicate_comes_before_start(protocol):
+    class IsOverlapped(protocol):
+        def on_input(self):
+            assert self.count == 1
+            self.count += 1
+
+    assert q.check(protocol).outcome == "proved"
+    assert q.check(IsOverlapped).violated == ["no-exception"]
+
+
+def test_a_request_may_come_between_start_and_the_task_that_it_has_made():
+    class Early(StartsATask):
+        async def add(self):
+            self.count += 1
+
+        def on_input(self):
+            assert self.count == 1
+
+    assert q.check(Early).violated == ["no-exception"]
+
+
 class SendsTwice(q.Protocol, n=1, f=0, restarts=True):
     sinks = q.role(Sink)
     has_begun = q.durable(False)

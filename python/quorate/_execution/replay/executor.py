@@ -447,6 +447,10 @@ class ReplayExecutor(Executor):
                 live.spin()
                 if callbacks is None:
                     break
+
+        live.start_ahead()
+        if step.suspended is not None:
+            raise Suspended(step.suspended)
         return _Attempt(live, step, first, None)
 
     def _refuse_hidden(self, live: Live, mistakes: Mistakes) -> None:

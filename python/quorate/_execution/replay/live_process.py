@@ -253,6 +253,12 @@ class Live:
         self._left_in_turn = 0
         #: A mark for each callback since the latest event.
         self.marks: list[Mark] = []
+        #: Whether `start` is yet to be called.
+        self._is_booting = not has_booted
+        #: The marks of the callbacks that `start_ahead` has run, until their turn comes.
+        self._marks_ahead: list[Mark] = []
+        #: The number of polled callbacks that are no events, but were made by those.
+        self._polled_ahead = 0
         #: Whether the cascade has had more callbacks than one step may have.
         self.is_spinning = False
         #: The effects of the code since the latest event, without the timers of the loop.
@@ -359,7 +365,7 @@ class Live:
 
     def is_idle(self) -> bool:
         """Returns true if no callback is ready or polled."""
-        return not (self._loop.ready or self._loop.polled)
+        return not (self._loop.ready or self._loop.polled or self._marks_ahead)
 
     def use_step(self, step: Step) -> None:
         """Lets `step` record all that the code does from now on."""
@@ -497,6 +503,7 @@ class Live:
         # An action does not begin again while it waits. Its first run may have begun in this turn.
         if call.handler == "action" and name in self._handler_names():
             return
+        self._is_booting = False
         result = self._handlers.call_handler(call, self.process, arguments)
         self._start_task(name, result, is_action=call.handler == "action")
         if call.handler == "start" and issubclass(self._role.cls, Service):
@@ -599,8 +606,42 @@ class Live:
         context.run(running.set, self)
         self._loop.call_soon(self._loop.create_task, generator.aclose(), context=context)
 
+    def start_ahead(self) -> None:
+        """Runs `start` to its end or its first wait, if the cascade has stopped before that.
+
+        No handler and no predicate may meet a process without its attributes. The turn of `start`
+        stays open, so an event that comes next still precedes the tasks that `start` has made.
+        """
+        stop = len(self.marks)
+        while self._is_booting or self._is_start_next():
+            self.run_callback()
+
+        if len(self.marks) > stop:
+            assert self._left_in_turn == 0, "start is alone in its turn"
+            self.marks, self._marks_ahead = self.marks[:stop], self.marks[stop:]
+            self._polled_ahead = len(self._loop.polled)
+
+    def _is_start_next(self) -> bool:
+        """Returns true if all that is to run is the beginning of an `async def start`."""
+        handlers = self._handler_tasks.values()
+        is_waiting = any(handler.name == "start" and not handler.has_begun for handler in handlers)
+        return is_waiting and len(self._loop.ready) == 1 and not self._loop.polled
+
+    def _catch_up(self) -> None:
+        """Counts a callback that has run ahead. The events since then join the last one's turn."""
+        self.marks.append(self._marks_ahead.pop(0))
+        if not self._marks_ahead:
+            events = self._loop.polled[self._polled_ahead :]
+            del self._loop.polled[self._polled_ahead :]
+            self._loop.ready.extendleft(reversed(events))
+            self._left_in_turn = len(events)
+
     def run_callback(self) -> None:
         """Runs the next callback, and raises an exception that it has left uncaught."""
+        if self._marks_ahead:
+            self._catch_up()
+            return
+
         loop = self._loop
         may_be_overlapped = self._left_in_turn == 0 and self._expects_event()
         # A plain handler also acts at once, and a task that it wakes runs only in the next turn.
