@@ -748,6 +748,14 @@ def test_a_word_counts_only_if_the_code_can_assign_it_to_the_field(statement, wo
     assert ("never assigns that to role" in done.stdout) == (code == 20)
 
 
+def test_no_random_runs_follow_a_whole_search_for_a_word_that_is_in_doubt(write):
+    cls = load(str(write(VOTER.format('self.role = "leader"'))), None)
+    doubted, proved = (q.check(cls, require=f"never role = {word}") for word in ("vote", "leader"))
+
+    assert (doubted.outcome, proved.outcome) == ("inconclusive", "proved")
+    assert doubted.json["work"]["runs"] <= proved.json["work"]["runs"]
+
+
 @pytest.mark.parametrize(
     ("condition", "code", "reason"),
     [

@@ -203,6 +203,16 @@ pub(crate) fn is_proved(asked: &Experiment, evidence: &[Evidence]) -> bool {
     }
 }
 
+/// Returns true if every run of the question is covered, but a condition stays open because it may
+/// be misread. No further run could settle it.
+pub(crate) fn is_only_ambiguous(asked: &Experiment, evidence: &[Evidence]) -> bool {
+    if !asked.conditions.iter().any(|condition| is_ambiguous(asked, condition.name)) {
+        return false;
+    }
+    let Ok(verdict) = judge(asked, evidence) else { return false };
+    verdict.requirements.iter().all(|judgment| is_settled(asked, evidence, judgment.required.name))
+}
+
 /// Returns the proof of each requirement that a clean verdict calls proved.
 pub(crate) fn proofs<'e>(verdict: &Verdict, evidence: &'e [Evidence]) -> Vec<Proof<'e>> {
     let asked = &verdict.asked;
@@ -261,17 +271,21 @@ fn judged_requirements(
     Ok((judged, left_out))
 }
 
-/// Makes a condition such as `never x = 1` inconclusive if some run has shown that it can be read
-/// in two ways, because it may hold only in the reading that the user did not mean. The same goes
-/// for one with an operand that its field cannot have.
+/// Returns true for a condition such as `never x = 1` if some run has shown that it can be read in
+/// two ways, or if it has an operand that its field cannot have.
+fn is_ambiguous(asked: &Experiment, name: &str) -> bool {
+    asked.conditions.iter().any(|condition| {
+        condition.name == name
+            && (condition.ambiguous.get().is_some()
+                || condition.impossible_operand(asked).is_some())
+    })
+}
+
+/// Makes an ambiguous condition inconclusive, because it may hold only in the reading that the user
+/// did not mean.
 fn withdraw_ambiguous(asked: &Experiment, judgments: &mut [Judgment]) {
     for judgment in judgments {
-        let is_ambiguous = asked.conditions.iter().any(|condition| {
-            condition.name == judgment.required.name
-                && (condition.ambiguous.get().is_some()
-                    || condition.impossible_operand(asked).is_some())
-        });
-        if is_ambiguous && judgment.outcome != Outcome::Violated {
+        if is_ambiguous(asked, judgment.required.name) && judgment.outcome != Outcome::Violated {
             judgment.set_status(asked, Status::Open);
             judgment.remark = "it may not mean what you intend".into();
         }

@@ -25,7 +25,7 @@ use quorate_kernel::any::is_no_panic;
 use crate::engine::{Engine, Job};
 use crate::evidence::{Counterexample, Evidence, Finding, Saving, Source, Stop};
 use crate::experiment::{Experiment, Required};
-use crate::judge::{is_proved, violations};
+use crate::judge::{is_only_ambiguous, is_proved, violations};
 use crate::statistics::{JobOutcome, JobRecord};
 use crate::work::Work;
 
@@ -89,7 +89,7 @@ impl Ledger {
 
     /// Returns true if the ledger is clean, and some requirement is not proved for every run.
     pub(super) fn is_unproved(&self) -> bool {
-        self.is_clean() && !self.is_proved()
+        self.is_clean() && !self.is_proved() && !is_only_ambiguous(&self.asked, &self.evidence)
     }
 
     /// Returns true if a proof says nothing until all that the protocol says can happen has been
