@@ -77,13 +77,26 @@ impl Experiment {
 
     /// Returns false for a protocol of the catalogue as it stands, whose claims the tests confirm.
     pub(crate) fn is_untried(&self) -> bool {
-        let is_usual_value = |(key, value): (&String, &String)| {
-            let mut parameters = self.descriptor.parameters.iter();
-            parameters.any(|parameter| parameter.key == key && parameter.values[0] == value)
+        let mut settings = self.question.subject.set.iter();
+        !self.is_listed_in_catalogue() || !settings.all(|(key, value)| self.is_default(key, value))
+    }
+
+    /// Returns true for a protocol of the catalogue without a mutant, if each of its settings is a
+    /// default or lies within its ranges.
+    pub(crate) fn is_listed_in_catalogue(&self) -> bool {
+        let is_listed = |(key, value): (&String, &String)| {
+            let mut ranges = self.descriptor.ranges.iter();
+            self.is_default(key, value)
+                || ranges.any(|(listed, values)| listed == key && values.contains(&value.as_str()))
         };
-        !self.capabilities.trusts_declarations()
-            || self.mutant.is_some()
-            || !self.question.subject.set.iter().all(is_usual_value)
+        self.capabilities.trusts_declarations()
+            && self.mutant.is_none()
+            && self.question.subject.set.iter().all(is_listed)
+    }
+
+    fn is_default(&self, key: &str, value: &str) -> bool {
+        let mut parameters = self.descriptor.parameters.iter();
+        parameters.any(|parameter| parameter.key == key && parameter.values[0] == value)
     }
 
     /// Returns the keys of the subject and the model that the question sets to their defaults.

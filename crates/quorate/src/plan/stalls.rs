@@ -27,10 +27,15 @@ const SAMPLE_WORK: Work = Work::seconds(0.1);
 /// Returns `None` if a proof of termination stands. Otherwise the evidence has a counterexample to
 /// the question, or a note that says why the proof does not count.
 pub(super) fn refute(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Evidence>> {
-    // The tests confirm what the catalogue promises.
-    let is_required =
-        asked.requirements()?.required.iter().any(|required| required.name == TERMINATION);
-    if is_required && !asked.is_untried() {
+    // The tests confirm what the catalogue promises. For handlers with a theorem for all sizes,
+    // they do so in each listed setting, since a check of all sizes would repeat this for each.
+    let required = asked.requirements()?.required;
+    let termination = required.iter().find(|required| required.name == TERMINATION);
+    let is_required = termination.is_some();
+    let is_confirmed_setting = termination.is_some_and(|required| required.promised)
+        && asked.code.anonymous.is_some()
+        && asked.is_listed_in_catalogue();
+    if is_required && !asked.is_untried() || is_confirmed_setting {
         return Ok(None);
     }
 

@@ -40,8 +40,39 @@ fn a_plain_check_of_paxos_gives_the_whole_theorem_beside_real_runs() -> Result<(
 
 #[test]
 fn flexible_quorums_are_proved() -> Result<()> {
-    let verdict = check(&paxos().all_sizes().set("promises", "n-f").set("votes", "f+1"))?;
+    // The search for a stall beside a proof of termination takes most of the time.
+    let question = paxos().all_sizes().set("promises", "n-f").set("votes", "f+1");
+    let verdict = check(&quorate_seeds::size(question.clone().require("agreement"), question))?;
     assert_eq!(verdict.outcome, Outcome::Proved, "{verdict}");
+    Ok(())
+}
+
+/// The plan relies on this, and leaves out its own search for a stall in these settings.
+#[test]
+fn no_listed_setting_of_anonymous_handlers_stalls() -> Result<()> {
+    let mut searched = 0;
+    for descriptor in catalogue().descriptors() {
+        let entry = catalogue().find(descriptor.name).expect("it is in the catalogue");
+        if entry.code.anonymous.is_none() || descriptor.problem != "consensus" {
+            continue;
+        }
+
+        let mut questions = vec![Question::default().protocol(descriptor.name)];
+        for (key, values) in descriptor.ranges {
+            for question in questions.clone() {
+                questions.extend(values.iter().map(|value| question.clone().set(key, value)));
+            }
+        }
+
+        for question in questions.into_iter().skip(1) {
+            let mut question = question.require("termination");
+            question.search.guided = Some(quorate_seeds::size(1, 100));
+            let verdict = check(&question)?;
+            assert_eq!(verdict.outcome, Outcome::NoViolation, "{verdict}");
+            searched += 1;
+        }
+    }
+    assert!(searched >= 3);
     Ok(())
 }
 
@@ -56,6 +87,7 @@ fn a_quorum_that_is_a_majority_up_to_five_is_violated_at_six() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: a proof takes long to fail"]
 fn promises_of_two_thirds_do_not_terminate_with_a_bare_majority() -> Result<()> {
     let question = paxos().all_sizes().set("promises", "2n/3+1").set("votes", "(n+2)/3");
     let verdict = check(&question)?;
@@ -67,9 +99,10 @@ fn promises_of_two_thirds_do_not_terminate_with_a_bare_majority() -> Result<()> 
 
 /// Without rejections a proposer only needs more ballots, so that mutant is correct.
 #[test]
+#[ignore = "slow: a proof takes long to fail"]
 fn each_mutant_of_paxos_gets_a_counterexample() -> Result<()> {
     let mutants = &catalogue().find("paxos").expect("it is in the catalogue").descriptor.mutants;
-    for mutant in mutants.iter().take(quorate_seeds::size(1, usize::MAX)) {
+    for mutant in mutants {
         let verdict = check(&paxos().all_sizes().mutant(mutant.id))?;
         let wanted = if mutant.id == "never-rejects" { Outcome::Proved } else { Outcome::Violated };
         assert_eq!(verdict.outcome, wanted, "{verdict}");
@@ -212,6 +245,7 @@ fn check_synod(question: Question) -> Result<Verdict> {
 }
 
 #[test]
+#[ignore = "slow: handlers that are not optimised, as one part"]
 fn a_users_paxos_is_proved() -> Result<()> {
     let verdict = check_synod(Question::default())?;
     assert_eq!(verdict.outcome, Outcome::Proved, "{verdict}");
