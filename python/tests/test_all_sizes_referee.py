@@ -8,7 +8,7 @@ a second form has the same bug in syntax that the proof accepts.
 import pytest
 from anonymous_grammar import finished_proof
 from anonymous_simulator import Run, simulated_class
-from conftest import cases
+from conftest import cases, sized
 from test_termination import (
     ASKS,
     BUGS,
@@ -368,7 +368,8 @@ def runs(source, n, count):
 
 
 def test_the_class_without_a_change_is_proved_and_passes_the_simulator(write):
-    verdict = finished_proof(load(str(write(changed())), None), ["agreement", "termination"])
+    required = sized(short=["agreement"], full=["agreement", "termination"])
+    verdict = finished_proof(load(str(write(changed())), None), required)
     assert verdict.proved, verdict
     assert not any(broken for n in range(1, 6) for broken in runs(changed(), n, 100))
 

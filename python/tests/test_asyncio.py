@@ -152,7 +152,7 @@ DEFEATING = {
 }
 
 
-@pytest.mark.parametrize("name", DEFEATING)
+@pytest.mark.parametrize("name", cases(DEFEATING, slow=["60 awaits between two calls"]))
 def test_a_program_that_defeats_a_published_tool_has_all_its_outcomes(name, assert_outcomes):
     # Each further overlap multiplies the runs by the number of turns.
     body, outcomes = DEFEATING[name]
@@ -358,6 +358,7 @@ def test_random_runs_go_beyond_the_bounds(program):
     assert q.check(program(body, SAFE)).violated == ["done"]
 
 
+@pytest.mark.full_size
 def test_a_loop_that_spins_lets_a_reply_through(assert_outcomes):
     body = """
     task = asyncio.create_task(self.store.echo(4))
