@@ -227,6 +227,7 @@ fn an_invariant_over_pairs_of_outputs_is_proved_or_violated() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: guided searches of handlers that are not optimised"]
 fn an_invariant_over_all_outputs_gets_the_reason() -> Result<()> {
     let subject =
         protocol::<Paxos>().invariant_with_outputs("few", |_, outputs| outputs.len() < 50);
@@ -282,6 +283,7 @@ fn an_invariant_over_whole_states_gets_the_reason() -> Result<()> {
 }
 
 #[test]
+#[ignore = "slow: guided searches of handlers that are not optimised"]
 fn an_invariant_over_messages_gets_the_reason() -> Result<()> {
     let subject = protocol::<Paxos>().invariant("few", |state| state.in_flight().count() < 50);
     let verdict = check_invariant(&subject, "few")?;

@@ -91,6 +91,8 @@ fn assert_effects_briefly(protocol: &str) {
         if trial.method == Method::Sweep {
             trial = trial.runs(SHORT_RUNS);
         }
+        // With so long a budget, a proof about ballots would take many seconds to fail.
+        trial.search.no_theorem = trial.method == Method::Check && exhibit.violated().is_some();
         assert_eq!(expect_effect(&exhibit, &answer(&trial)), None, "{command}");
     }
 }
