@@ -65,7 +65,12 @@ def pytest_report_header():
 
 
 def pytest_collection_modifyitems(config, items):
-    slow = [item for item in items if item.get_closest_marker("full_size")]
+    listed = set(Path(__file__).with_name("slow.txt").read_text(encoding="utf-8").splitlines())
+    slow = [
+        item
+        for item in items
+        if item.get_closest_marker("full_size") or f"{item.path.name}::{item.name}" in listed
+    ]
     left_out = sized(short=slow, full=[])
     config.hook.pytest_deselected(items=left_out)
     items[:] = [item for item in items if item not in left_out]
