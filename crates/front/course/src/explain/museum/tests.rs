@@ -92,7 +92,7 @@ fn assert_effects_briefly(protocol: &str) {
             trial = trial.runs(SHORT_RUNS);
         }
         // With so long a budget, a proof about ballots would take many seconds to fail.
-        trial.search.no_theorem = trial.method == Method::Check && exhibit.violated().is_some();
+        trial.search.no_theorem = trial.method == Method::Check;
         assert_eq!(expect_effect(&exhibit, &answer(&trial)), None, "{command}");
     }
 }
