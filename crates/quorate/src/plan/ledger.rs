@@ -87,7 +87,8 @@ impl Ledger {
         self.violation().is_none() && is_proved(&self.asked, &self.evidence)
     }
 
-    /// Returns true if the ledger is clean, and some requirement is not proved for every run.
+    /// Returns true if the ledger is clean, and some requirement is not proved for every run. An
+    /// ambiguous condition does not count once all runs are covered, since none is left to find.
     pub(super) fn is_unproved(&self) -> bool {
         self.is_clean() && !self.is_proved() && !is_only_ambiguous(&self.asked, &self.evidence)
     }

@@ -27,8 +27,8 @@ const SAMPLE_WORK: Work = Work::seconds(0.1);
 /// Returns `None` if a proof of termination stands. Otherwise the evidence has a counterexample to
 /// the question, or a note that says why the proof does not count.
 pub(super) fn refute(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Option<Evidence>> {
-    // The tests confirm what the catalogue promises. For handlers with a theorem for all sizes,
-    // they do so in each listed setting, since a check of all sizes would repeat this for each.
+    // The tests confirm what the catalogue promises. For anonymous handlers they make the guided
+    // searches in each listed setting too, which would otherwise multiply the time of `all-sizes`.
     let required = asked.requirements()?.required;
     let termination = required.iter().find(|required| required.name == TERMINATION);
     let is_required = termination.is_some();

@@ -257,7 +257,7 @@ class Live:
         self._is_booting = not has_booted
         #: The marks of the callbacks that `start_ahead` has run, until their turn comes.
         self._marks_ahead: list[Mark] = []
-        #: The number of polled callbacks that are no events, but were made by those.
+        #: The number of timers that `start` has polled. Whatever is polled after them is an event.
         self._polled_ahead = 0
         #: Whether the cascade has had more callbacks than one step may have.
         self.is_spinning = False
