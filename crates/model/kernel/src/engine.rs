@@ -228,6 +228,12 @@ pub fn has_other_ballots(datum: &impl Hash, keys: &[u64]) -> bool {
     opaque::hashed_ballots(datum).iter().any(|key| *key != 0 && keys.binary_search(key).is_err())
 }
 
+/// Returns true if there is an `Arc` in the data to which `visit` applies the renaming. The data
+/// stays equal to what it was.
+pub fn has_shared_parts(visit: impl FnOnce(&Renaming)) -> bool {
+    Renaming::finds_sharing(visit)
+}
+
 /// Runs a handler without a [`Context`]. Returns true if the handler has printed, encoded or
 /// reported a ballot, or has made one from a number.
 pub fn run_with_opaque_ballots(handler: impl FnOnce()) -> bool {

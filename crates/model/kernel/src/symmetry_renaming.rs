@@ -42,6 +42,8 @@ enum RoundMapping {
     /// Collects the variable and the ticks of each symbolic instant, and replaces each occurrence
     /// by a variable of its own. The number is that of the variables before the first.
     IndexInstants(u16, RefCell<Vec<(u16, i64)>>),
+    /// Changes nothing, and notes whether the data has an `Arc`.
+    FindSharing(Cell<bool>),
 }
 
 impl Renaming {
@@ -77,6 +79,18 @@ impl Renaming {
         keys.sort_unstable();
         keys.dedup();
         keys
+    }
+
+    pub(crate) fn finds_sharing(visit: impl FnOnce(&Self)) -> bool {
+        let by = Self { rounds: RoundMapping::FindSharing(Cell::new(false)), ..Self::default() };
+        visit(&by);
+        by.rounds == RoundMapping::FindSharing(Cell::new(true))
+    }
+
+    fn note_sharing(&self) {
+        if let RoundMapping::FindSharing(is_found) = &self.rounds {
+            is_found.set(true);
+        }
     }
 
     pub(crate) fn index_calls(visit: impl FnOnce(&Self)) -> Vec<(Process, u64)> {
@@ -299,6 +313,7 @@ impl<T: Renamed> Renamed for Box<T> {
 
 impl<T: Renamed + Clone> Renamed for Arc<[T]> {
     fn rename(&mut self, by: &Renaming) {
+        by.note_sharing();
         let mut parts: Vec<T> = self.to_vec();
         parts.rename(by);
         *self = parts.into();
@@ -307,6 +322,7 @@ impl<T: Renamed + Clone> Renamed for Arc<[T]> {
 
 impl<T: Renamed + Clone> Renamed for Arc<T> {
     fn rename(&mut self, by: &Renaming) {
+        by.note_sharing();
         Arc::make_mut(self).rename(by);
     }
 }

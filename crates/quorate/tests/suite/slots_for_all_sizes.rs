@@ -1,5 +1,7 @@
 //! Multi-Paxos, Zab and Chandra-Toueg are proved for every n, and their wrong variants are not.
 
+use std::sync::Arc;
+
 use quorate::Result;
 use quorate::kernel::{Data, Fields, Mutation};
 use quorate::prelude::*;
@@ -68,6 +70,8 @@ enum Rpc {
     Promise(ReportedVotes),
     Accept(Index, Proposal),
     Accepted(Index),
+    /// Only one variant sends this.
+    Shared(Arc<u8>),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -94,6 +98,7 @@ impl Server {
             "reads-proposer" => cx.stable().promised.fields(&mut |_, _| {}),
             "reads-recovery" => _ = <ReplicatedLog as VotingProblem<Disk>>::recovery(cx.stable()),
             "names-timer-by-data" => cx.set_timer_for(cx.me(), |_| Some(Proposal::default()), 1),
+            "shares-a-message" => cx.broadcast((Ballot::default(), Rpc::Shared(Arc::new(0)))),
             "names-a-leader" => _ = cx.leader_of(Epoch::default()),
             "needs-context" => cx.with_real_context(|_| {}),
             "changes-another-history" => {
@@ -230,6 +235,7 @@ impl VotingHandlers for Server {
                 cx.reply((ballot, Rpc::Accepted(slot)));
             }
             Rpc::Accepted(slot) => self.count(slot, cx),
+            Rpc::Shared(_) => {}
         }
     }
 }
@@ -395,6 +401,7 @@ fn what_a_proof_of_one_slot_cannot_follow_is_refused() {
         ("reads-proposer", "reads its number"),
         ("reads-recovery", "looks into a log"),
         ("names-timer-by-data", "the id of a timer"),
+        ("shares-a-message", "has an `Arc`"),
         ("names-a-leader", "uses leader_of"),
         ("needs-context", "needs the real context"),
         ("changes-another-history", "another history than its own"),

@@ -9,7 +9,7 @@ use core::any::Any;
 use core::hash::BuildHasher;
 
 use quorate_kernel::engine::{
-    ballot_key, ballot_with_key, ballots_in, has_other_ballots, renumbering,
+    ballot_key, ballot_with_key, ballots_in, has_other_ballots, has_shared_parts, renumbering,
 };
 use quorate_kernel::{Ballot, Data, Reflect, Renamed, Renaming, Term};
 use rustc_hash::FxBuildHasher;
@@ -62,7 +62,7 @@ impl Patterns {
     /// Returns the datum for typed data. `text` writes such data for a reader.
     ///
     /// # Errors
-    /// If a ballot or an opaque part of the data cannot be replaced.
+    /// If a ballot or an opaque part of the data cannot be replaced, or if the data has an `Arc`.
     pub(super) fn datum<T: Data + Renamed + Reflect>(
         &mut self,
         data: T,
@@ -110,6 +110,11 @@ impl Patterns {
         }
 
         symbols::check_count(&data, symbol_count)?;
+        // The count of references would tell a handler how many others have got the same message.
+        if has_shared_parts(|by| data.rename(by)) {
+            return Err(format!("{data:?} has an `Arc`; keep the data itself, a `Box` or a `Vec`"));
+        }
+
         let pattern = self.all.len() as Pattern;
         alike.push(pattern);
         let original = data.clone();
