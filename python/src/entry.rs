@@ -217,9 +217,18 @@ pub(crate) fn entry(
     entry.assigned_words = declaration.assigned_words.iter().cloned().collect();
     entry.meanings = Some(WordLookup(Arc::new(move |word| {
         let found = Python::attach(|py| meaning_of.call1(py, (word,))?.extract(py));
-        let (derived, doubtful, parameters, is_constant, members, fields, has_twin) =
+        let (derived, doubtful, parameters, is_constant, members, fields, arguments_min, has_twin) =
             found.expect("`meaning_of` runs no code of the user");
-        WordMeaning { derived, doubtful, parameters, is_constant, members, fields, has_twin }
+        WordMeaning {
+            derived,
+            doubtful,
+            parameters,
+            is_constant,
+            members,
+            fields,
+            arguments_min,
+            has_twin,
+        }
     })));
     entry.capabilities.declares_faults = declaration.declares_faults;
     // A test of an assignment is about one system, whatever the solution lists.

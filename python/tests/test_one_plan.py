@@ -943,6 +943,9 @@ class Renamed:
     def __init__(self, t, c):
         self.term, self.command = t, c
 
+    def __repr__(self):
+        return "renamed " + self.command.upper()
+
 class Slot(NamedTuple):
     term: int
     command: int
@@ -1084,6 +1087,10 @@ class Node(q.Protocol, n=1, f=0):
         ("None", "dict([(1, frozenset([0]))])", "x = {1: {1}}", "proved"),
         ("None", "(1, 2)", "x = ((1, 2))", "inconclusive"),
         ("None", "Quorum(3)", "x = Quorum(3)", "inconclusive"),
+        ("None", "Entry and Task()", "x = Entry(3)", "inconclusive"),
+        ("None", "Slot and Task()", "x = Slot(term=3)", "inconclusive"),
+        ("None", "Entry and Task()", "x = Entry(3, 1)", "proved"),
+        ("None", "Renamed(3, 'put').command.lower()", "x = renamed", "inconclusive"),
         ("None", "Future and Task()", "x = Future", "proved"),
         ("None", "Vote and 1", "x = Vote(1)", "inconclusive"),
         ("None", "Entry(3, 1)", "x = other", "inconclusive"),
@@ -1105,6 +1112,7 @@ def test_an_object_differs_from_an_operand_only_evidently(first, later, conditio
 @pytest.mark.parametrize(
     ("condition", "why"),
     [
+        ("x = Renamed(term=3, upper=1)", 'Renamed has no field "upper"'),
         ("x = Node.Ok", 'Node has no member "Ok"'),
         ("x != Node.Ok", 'Node has no member "Ok"'),
         ("x = Votes.Leader", 'Votes has no member "Leader", but only Ok, Phase, Work'),

@@ -343,7 +343,7 @@ pub enum Note {
     NeverMatched(&'static str, BTreeSet<String>),
     #[display("The condition names {word}, but the code has no such word{hint}")]
     UnknownWord { word: String, hint: String },
-    #[display("The condition names {_0}, which is neither a record of the code nor in any run.")]
+    #[display("The condition names {_0}, which is no whole record of the code, and in no run.")]
     UnknownName(String),
     #[display("The condition names {word}, but the code never assigns that to {field}.")]
     UnassignedWord { word: String, field: &'static str },

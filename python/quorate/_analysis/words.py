@@ -18,7 +18,11 @@ from typing import Any, NamedTuple
 
 from quorate._analysis.inspection import Inspection
 from quorate._api import values as package_values
+from quorate._source.bytecode import instructions
 from quorate._source.places import is_library
+
+#: What these methods return is shown to people, so their words seldom get into an attribute.
+_FORMATTERS = ("__repr__", "__str__", "__format__")
 
 
 def words_of(inspection: Inspection, with_members: bool = True) -> list[str]:
@@ -29,8 +33,11 @@ def words_of(inspection: Inspection, with_members: bool = True) -> list[str]:
 
 def texts_of(inspection: Inspection, with_members: bool = True) -> set[str]:
     """Returns those texts and names whole."""
-    pending: list[Any] = [function.__code__ for function in inspection.functions]
-    pending += [function.__defaults__ for function in inspection.functions]
+    functions = [
+        function for function in inspection.functions if function.__name__ not in _FORMATTERS
+    ]
+    pending: list[Any] = [function.__code__ for function in functions]
+    pending += [function.__defaults__ for function in functions]
     pending += inspection.classes
     pending += [value for _, value in (*inspection.named, *inspection.fields)]
 
@@ -76,6 +83,7 @@ class Meaning(NamedTuple):
     is_constant: bool
     members: list[str] | None
     fields: list[str] | None
+    arguments_min: int
     has_twin: bool
 
 
@@ -127,6 +135,7 @@ def meaning_of(inspection: Inspection, word: str) -> Meaning:
         is_constant=is_constant,
         members=following if things else None,
         fields=_fields_of_any(named),
+        arguments_min=min(map(_arguments_min, named), default=0),
         has_twin=any(_are_twins(cls, other) for cls in named for other in visible.values()),
     )
 
@@ -138,17 +147,22 @@ def _fields_of_any(classes: list[type]) -> list[str] | None:
         fields = _fields_of(cls)
         if fields is None:
             return None
-        names.update(dict.fromkeys(fields))
+        # A parameter, such as an `InitVar`, is an argument although it may be no field.
+        names.update(dict.fromkeys([*fields, *(_positional_parameters(cls) or ())]))
     return list(names) if classes else None
 
 
+def _arguments_min(cls: type) -> int:
+    """An operand gives either all parameters of a class, or all its fields."""
+    fields = _fields_of(cls) or []
+    return min(len(fields), len(_positional_parameters(cls) or fields))
+
+
 def _fields_of(cls: type) -> list[str] | None:
-    """Returns the fields of a record, or all names in the methods of a plain class of the user."""
+    """Returns the fields of a record, or what the methods of a plain class of the user assign."""
     declared = inspect.getattr_static(cls, "__dataclass_fields__", None)
     if isinstance(declared, dict):
-        # An `InitVar` is an argument, although it is no field.
-        fields = [field.name for field in dataclasses.fields(cls)]
-        return fields + list(_positional_parameters(cls) or ())
+        return [field.name for field in dataclasses.fields(cls)]
 
     declared = inspect.getattr_static(cls, "_fields", None)
     if issubclass(cls, tuple) and isinstance(declared, tuple):
@@ -157,11 +171,13 @@ def _fields_of(cls: type) -> list[str] | None:
     bases = vars(type)["__mro__"].__get__(cls)[:-1]
     if not all(map(_is_users, bases)):
         return None
-    names = list(_positional_parameters(cls) or ())
+    names: dict[str, None] = {}
     for member in (member for base in bases for member in vars(base).values()):
         if type(member) is types.FunctionType:
-            names += member.__code__.co_names
-    return names
+            for instruction, _ in instructions(member.__code__):
+                if instruction.opname == "STORE_ATTR":
+                    names[instruction.argval] = None
+    return list(names)
 
 
 def _are_twins(first: type, second: type) -> bool:

@@ -111,6 +111,8 @@ pub struct WordMeaning {
     pub members: Option<Vec<String>>,
     /// The names that the fields of its classes may have, if those are written in Python.
     pub fields: Option<Vec<String>>,
+    /// The fewest arguments that can describe a whole object of one of its classes.
+    pub arguments_min: usize,
     /// Whether it is an `Enum`, and another one has the same name and the same members.
     pub has_twin: bool,
 }

@@ -208,6 +208,7 @@ pub(super) fn doubtful_name<'l>(literal: &'l Literal, words: &Vocabulary) -> Opt
         {
             Some(class)
         }
+        Syntax::Call(class, fields) if fields.len() < words.arguments_min(class) => Some(source),
         Syntax::Call(_, fields) => fields.iter().find_map(|(_, field)| doubtful_name(field, words)),
     }
 }

@@ -49,6 +49,11 @@ impl Vocabulary {
         self.meanings.get(class)?.fields.as_deref()
     }
 
+    /// Returns the fewest arguments that can describe a whole object of a class.
+    pub(super) fn arguments_min(&self, class: &str) -> usize {
+        self.meanings.get(class).map_or(0, |meaning| meaning.arguments_min)
+    }
+
     /// Returns true if another `Enum` has the name and the members of the one at a path.
     pub(super) fn has_twin(&self, path: &str) -> bool {
         self.meanings.get(path).is_some_and(|meaning| meaning.has_twin)
