@@ -121,6 +121,12 @@ impl Node {
     /// Retransmits unacknowledged entries, and the requests to confirm the leader for pending
     /// reads. Appends a no-op instead if progress needs an entry of the current term.
     pub(super) fn on_heartbeat_due(&mut self, cx: &mut Cx<'_>) {
+        // Once a change is committed, the old members no longer count. The new ones may have
+        // acknowledged later entries already, and then no message is left to commit those.
+        if cx.config.majority_of_each && cx.config.members.is_some() {
+            self.advance_commit(cx);
+        }
+
         let Role::Leader(lead) = &self.role else { return };
         cx.cite(HEARTBEAT);
         cx.set_timer(Timer::Heartbeat, cx.config.heartbeat_interval_ticks);
