@@ -1,6 +1,7 @@
 """Predicates and crashes see what replayed code does between two turns of its event loop."""
 
 import asyncio
+import gc
 
 import pytest
 
@@ -165,3 +166,22 @@ class Shares(q.Protocol, n=1, f=0):
 def test_a_predicate_may_not_look_for_a_shared_list():
     with pytest.raises(q.ProtocolError, match="gets copies of plain data"):
         q.check(Shares)
+
+
+def test_a_spawned_coroutine_that_never_begins_is_no_cause_for_a_warning(recwarn):
+    class Spawns(q.Protocol, n=1, f=0):
+        def start(self):
+            self.lock, self.count = asyncio.Lock(), 0
+
+        def on_input(self):
+            q.spawn(self.work())
+
+        async def work(self):
+            self.count = 1
+
+        def invariant_small(self):
+            return self.count < 2
+
+    assert q.check(Spawns).outcome == "proved"
+    gc.collect()
+    assert not recwarn.list

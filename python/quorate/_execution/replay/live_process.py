@@ -253,6 +253,8 @@ class Live:
         self._left_in_turn = 0
         #: A mark for each callback since the latest event.
         self.marks: list[Mark] = []
+        #: The coroutines that `q.spawn` has got.
+        self._spawned: list[Any] = []
         #: Whether `start` is yet to be called.
         self._is_booting = not has_booted
         #: The marks of the callbacks that `start_ahead` has run, until their turn comes.
@@ -331,6 +333,7 @@ class Live:
         """Adds a task that begins in a later step."""
         name = free_name(getattr(coroutine, "__name__", "task"), self._handler_names())
         self.counts.count_wait(running_place())
+        self._spawned.append(coroutine)
 
         async def later() -> None:
             await self._waits.until(f"resume {name}", lambda: True, is_prompt=True)
@@ -868,6 +871,11 @@ class Live:
                         break
                     with contextlib.suppress(SystemExit, KeyboardInterrupt):
                         loop.run_callback()
+
+        # Python would warn that these were never awaited.
+        for coroutine in filter(inspect.iscoroutine, self._spawned):
+            if inspect.getcoroutinestate(coroutine) == inspect.CORO_CREATED:
+                coroutine.close()
 
         # A task that swallows every cancellation would also outlast its finaliser.
         if loop.tasks:
