@@ -382,7 +382,7 @@ fn evidence_of_variation(variation: &Experiment, ledger: &Ledger) -> Evidence {
     if let Some((required, found)) = ledger.first_violation() {
         evidence.findings.push((required, Finding::Violated(found)));
         evidence.is_variation = true;
-        evidence.notes.push(Note::Variation(question));
+        evidence.notes.push(Note::Variation(ledger.violated_question()));
     } else if ledger.is_proved() {
         // What one setting needs, the protocol needs.
         let mut tests = ledger.evidence.iter().filter_map(|found| found.assumption_test.as_ref());

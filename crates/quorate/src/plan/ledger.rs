@@ -26,6 +26,8 @@ use crate::engine::{Engine, Job};
 use crate::evidence::{Counterexample, Evidence, Finding, Saving, Source, Stop};
 use crate::experiment::{Experiment, Required};
 use crate::judge::{is_only_ambiguous, is_proved, violations};
+use crate::note::Note;
+use crate::question::Question;
 use crate::statistics::{JobOutcome, JobRecord};
 use crate::work::Work;
 
@@ -59,6 +61,18 @@ impl Ledger {
         let violations = violations(&self.asked, &self.evidence);
         let first = violations.first()?;
         Some((*first.required, first.counterexample.clone()))
+    }
+
+    /// Returns the question of the violation that the verdict would show. A search may have varied
+    /// the question of the ledger for it.
+    pub(super) fn violated_question(&self) -> Box<Question> {
+        let violations = violations(&self.asked, &self.evidence);
+        for note in violations.first().iter().flat_map(|violation| &violation.evidence.notes) {
+            if let Note::Variation(question) = note {
+                return question.clone();
+            }
+        }
+        Box::new(self.asked.question.bare())
     }
 
     /// Returns how the violation was found that the verdict would show, if there is one.

@@ -76,7 +76,7 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
         if let Some((required, found)) = ledger.first_violation() {
             if asked.descriptor.size.is_none() && case.group != asked.group {
                 let findings = vec![(required, Finding::Violated(found))];
-                let notes = vec![Note::Variation(question)];
+                let notes = vec![Note::Variation(ledger.violated_question())];
                 let evidence = Evidence::new(&case);
                 scheduler.accept(Evidence { findings, notes, is_variation: true, ..evidence });
             }
