@@ -307,6 +307,22 @@ def changed_paxos(write, *replacements):
 
 
 @pytest.mark.full_size
+IGNORES_VOTES = ("max(self.best, vote or self.best)", "self.best")
+
+
+@pytest.mark.parametrize("options", [{}, {"n": 3}, {"max_timeouts": 1}], ids=str)
+def test_a_theorem_of_validity_does_not_hide_what_random_runs_never_exercise(options, write):
+    # With this timeout, nobody decides in a random run.
+    file = changed_paxos(write, IGNORES_VOTES, ('"retry", 100', '"retry", 1'))
+    assert q.check(load(str(file), None), **options).violated == ["agreement"]
+
+
+@pytest.mark.parametrize("options", cases(["-n 25", "-n 70", "-n 70 --rounds any"], slow=["-n 25"]))
+def test_a_group_whose_runs_decide_nothing_does_not_pass_without_agreement(options, write):
+    done = quorate("check", changed_paxos(write, IGNORES_VOTES), *options.split())
+    assert done.returncode in (10, 20), done.stdout
+
+
 def test_a_theorem_does_not_hide_the_last_of_many_settings(write):
     parameter = ("    def start(", "    slack = q.parameter(range(20))\n\n    def start(")
     quorum = ("len(self.voters) >", "len(self.voters) + (self.slack == 19) >")

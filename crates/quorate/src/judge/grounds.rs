@@ -170,7 +170,7 @@ impl<'e> Grounds<'_, 'e> {
         let search = searches.iter().find(|(_, finding)| finding.holds());
         let is_sampled = samples.iter().any(|(_, finding)| matches!(finding, Finding::Sampled));
         if search.is_none() && !is_sampled {
-            return self.without_runs(&statements);
+            return self.without_runs(required.name, &statements);
         }
         if let Some(cause) = self.vacuity(required) {
             return (Status::NotExercised, cause);
@@ -229,13 +229,16 @@ impl<'e> Grounds<'_, 'e> {
     }
 
     /// Returns the status of a requirement that no engine has seen to hold.
-    fn without_runs(&self, statements: &[Statement<'e>]) -> (Status, String) {
+    fn without_runs(&self, name: &str, statements: &[Statement<'e>]) -> (Status, String) {
         // A saturated search leaves open whatever is not monotone. That is worth saying only if no
         // other engine has looked at the requirement.
         for (evidence, finding) in statements {
             let is_only_of_method = evidence.is_saturated()
                 || matches!(finding, Finding::Open(OpenReason::BeyondMethod));
+            let is_moot = matches!(finding, Finding::Open(OpenReason::Unproved))
+                && self.is_vacuous_in_every_run(name);
             if let Finding::Open(reason) = finding
+                && !is_moot
                 && (!is_only_of_method || statements.len() == 1)
             {
                 return self.inconclusive(Some(*reason));
@@ -251,6 +254,26 @@ impl<'e> Grounds<'_, 'e> {
             return (Status::NotExercised, remark.into());
         }
         self.inconclusive(None)
+    }
+
+    /// Returns true if a theorem would be the whole verdict only because the runs beside it have
+    /// exercised too little. Other runs may well violate what it leaves out.
+    pub(super) fn has_theorem_with_unchecked_rest(&self, judgments: &[Judgment]) -> bool {
+        let is_unchecked = |judgment: &Judgment| {
+            judgment.status == Status::NotExercised
+                && !self.is_vacuous_in_every_run(judgment.required.name)
+        };
+        self.evidence.iter().any(|evidence| evidence.theorem().is_some())
+            && judgments.iter().any(is_unchecked)
+    }
+
+    /// Returns true if a job that has covered the whole question has found a requirement vacuous.
+    fn is_vacuous_in_every_run(&self, name: &str) -> bool {
+        self.evidence.iter().any(|evidence| {
+            let mut findings = evidence.findings.iter();
+            matches!(evidence.finding(name), Some(Finding::Vacuous | Finding::Holds(_)))
+                && findings.any(|(_, finding)| settles(self.asked, evidence, finding))
+        })
     }
 
     /// Returns the status of a requirement that stays open. Without a `reason`, the work has ended

@@ -101,6 +101,9 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
             Outcome::NoViolation if relevant.iter().any(|found| found.lacks_test()) => {
                 Outcome::NotTested
             }
+            Outcome::Proved if grounds.has_theorem_with_unchecked_rest(&judgments) => {
+                Outcome::NotTested
+            }
             weakest => weakest,
         }
     };

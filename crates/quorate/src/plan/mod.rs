@@ -149,6 +149,7 @@ fn check_group(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         prove_for_all_ballots(scheduler, asked)?;
     } else {
         searched = search(scheduler, asked)?;
+        scheduler.fall_back_on_reserve();
 
         // 2. What the protocol does not claim matters less, and needs more states.
         check_unclaimed(scheduler, asked, searched.as_ref())?;

@@ -41,6 +41,8 @@ pub(super) struct Scheduler {
     pub(super) ledger: Ledger,
     /// It is `None` for a follow-up question, whose verdict nobody waits for.
     interim: Option<Interim>,
+    /// A counterexample of which later stages are expected to find a shorter one.
+    reserve: Option<Evidence>,
 }
 
 /// What the user has been told of the verdict so far.
@@ -79,7 +81,7 @@ impl Scheduler {
     pub(super) fn new(asked: &Experiment, so_far: Option<&SoFar>) -> Self {
         let interim =
             so_far.cloned().map(|so_far| Interim { line: String::new(), has_news: true, so_far });
-        Self { ledger: Ledger::new(asked), interim }
+        Self { ledger: Ledger::new(asked), interim, reserve: None }
     }
 
     /// Runs a job and gives its evidence to the ledger.
@@ -133,6 +135,21 @@ impl Scheduler {
             interim.has_news = true;
         }
         self.ledger.evidence.push(evidence);
+    }
+
+    /// Keeps the evidence of a counterexample, in case that no later stage finds one.
+    pub(super) fn keep_in_reserve(&mut self, evidence: Evidence) {
+        assert!(evidence.is_violated(), "only a counterexample is worth keeping");
+        self.reserve.get_or_insert(evidence);
+    }
+
+    /// Gives the counterexample in reserve to the ledger, unless that has one.
+    pub(super) fn fall_back_on_reserve(&mut self) {
+        if let Some(evidence) = self.reserve.take()
+            && self.ledger.violation().is_none()
+        {
+            self.accept(evidence);
+        }
     }
 
     /// Gives evidence to the ledger in place of the latest saturated search of its kind, which it

@@ -74,6 +74,7 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     let first = first_runs(scheduler, asked)?;
     let is_answered = first.statistics.search.is_some();
     if first.is_violated() && (is_answered || !asked.is_bounded()) {
+        reserve(scheduler, asked, first);
         return Ok(());
     }
 
@@ -100,18 +101,20 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     // Safety without a proof is likely to be violated, and the long tests of a theorem of
     // termination must not come before the search for that run.
     let is_suspect = |(required, finding): &(Required, Finding)| {
-        !required.class.is_progress() && matches!(finding, Finding::Open(OpenReason::Unproved))
+        !required.class.is_progress() && is_unproved(finding)
     };
     if theorem.is_of_all_ballots() && theorem.findings.iter().any(is_suspect) {
         theorem.findings.retain(|(required, _)| required.name != TERMINATION);
     }
 
     // The later stages take over what is not proved, so the prover's reasons are of no interest.
-    theorem
-        .findings
-        .retain(|(required, finding)| finding.holds() && !Required::is_on_quorums(required.name));
+    // But what is suspect stays open until some run has exercised it.
+    theorem.findings.retain(|found @ (required, finding)| {
+        (finding.holds() || is_suspect(found)) && !Required::is_on_quorums(required.name)
+    });
     theorem.stopped = theorem.stopped.filter(|stop| *stop != Stop::States);
-    if theorem.findings.iter().any(|(required, _)| !is_no_panic(required.name)) {
+    if theorem.findings.iter().any(|(required, found)| found.holds() && !is_no_panic(required.name))
+    {
         theorem.notes.retain(|note| !matches!(note, Note::NoProofOfSizes { .. }));
         return accept_with_runs(scheduler, asked, theorem, first);
     }
@@ -279,12 +282,16 @@ pub(super) fn accept_with_runs(
             Some(found) => stand_ins = found,
             None => withdraw(&mut theorem, |_| true),
         }
+        runs.extend(stand_ins.extract_if(.., |found| violates_safety(found)));
     }
+    let is_violated = runs.iter().any(Evidence::is_violated);
 
     // An invariant counts as exercised in any run, so only the coverage shows that nobody has led.
-    let is_invariant = |required: &Required| required.is_own && !is_no_panic(required.name);
+    let is_invariant = |(required, finding): &(Required, Finding)| {
+        required.is_own && !is_no_panic(required.name) && !is_unproved(finding)
+    };
     if !is_violated
-        && theorem.findings.iter().any(|(required, _)| is_invariant(required))
+        && theorem.findings.iter().any(is_invariant)
         && let Some(found) = lone_attempt(scheduler, asked)?
     {
         if found.is_violated() { runs.push(found) } else { stand_ins.push(found) }
@@ -303,6 +310,11 @@ pub(super) fn accept_with_runs(
     if is_conditional && !is_violated && theorem.finding(TERMINATION).is_some_and(Finding::holds) {
         test_termination(scheduler, asked, &mut theorem)?;
     }
+
+    theorem.findings.retain(|(required, finding)| {
+        let mut of_runs = runs.iter().filter_map(|found| found.finding(required.name));
+        !is_unproved(finding) || !of_runs.any(Finding::is_exercised)
+    });
 
     let all_runs = || runs.iter().chain(&stand_ins);
     theorem.covered = Some(Covered::from_iter(all_runs().filter_map(|run| run.covered.as_ref())));
@@ -348,7 +360,15 @@ fn further_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<Vec<Evi
     Ok(runs)
 }
 
-/// Gives real runs to the ledger. If one violates a requirement, the theorem says no more of that.
+fn is_unproved(finding: &Finding) -> bool {
+    matches!(finding, Finding::Open(OpenReason::Unproved))
+}
+
+fn violates_safety(runs: &Evidence) -> bool {
+    runs.counterexamples().any(|(required, _)| !required.class.is_progress())
+}
+
+/// Gives real runs to the ledger. If one violates a requirement, the theorem leaves that unproved.
 fn accept_runs(
     scheduler: &mut Scheduler,
     asked: &Experiment,
@@ -366,16 +386,34 @@ fn accept_runs(
         return;
     };
 
-    theorem.findings.retain(|(required, _)| {
-        runs.finding(required.name).is_none_or(|found| !matches!(found, Finding::Violated(_)))
-    });
+    for (required, _) in runs.counterexamples() {
+        theorem.findings.retain(|(other, _)| other.name != required.name);
+        if !required.class.is_progress() {
+            theorem.findings.push((*required, Finding::Open(OpenReason::Unproved)));
+        }
+    }
 
     // The later stages make the other runs again, and shorten them. A bound on timeouts is for the
     // time before the network settles, so it does not rule out a stall after that.
-    let is_answer =
-        !asked.is_bounded() || required.class.is_liveness() && is_in_scope(asked, found);
+    let is_answer = (!asked.is_bounded() || required.class.is_liveness()) && refute(&runs, asked);
     if matches!(found.source, Source::Calm) && is_answer {
         scheduler.accept(runs);
+    } else {
+        reserve(scheduler, asked, runs);
+    }
+}
+
+/// Returns true if the counterexamples of some real runs are those of the question.
+fn refute(runs: &Evidence, asked: &Experiment) -> bool {
+    runs.experiment.group == asked.group
+        && runs.experiment.question.subject.set == asked.question.subject.set
+        && runs.counterexamples().all(|(_, found)| is_in_scope(asked, found))
+}
+
+/// Keeps real runs that violate safety, since the later stages of a large group make fewer runs.
+fn reserve(scheduler: &mut Scheduler, asked: &Experiment, runs: Evidence) {
+    if !asked.is_bounded() && violates_safety(&runs) && refute(&runs, asked) {
+        scheduler.keep_in_reserve(runs);
     }
 }
 
@@ -397,9 +435,12 @@ fn exercise(runs: &[Evidence], theorem: &Evidence) -> bool {
     })
 }
 
-/// Returns other runs that a theorem covers and that exercise it, if the first ones have not.
+/// Returns other runs that a theorem covers and that exercise it, if the first ones have not. Runs
+/// with a counterexample end the attempts too.
 fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Option<Vec<Evidence>>> {
     let asked = &theorem.experiment;
+    let are_enough =
+        |runs: &[Evidence]| exercise(runs, theorem) || runs.iter().any(violates_safety);
 
     // The runs of a large group are cut off before they exercise anything. A theorem for one large
     // group covers no other, and has no better witness either.
@@ -420,7 +461,7 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
     let usual = usual.filter(is_covered);
     if let Some(usual) = &usual {
         let runs = further_runs(scheduler, usual)?;
-        if exercise(&runs, theorem) {
+        if are_enough(&runs) {
             return Ok(Some(runs));
         }
     }
@@ -437,17 +478,17 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
     }
     let Some(fast) = witness.try_with(question) else { return Ok(None) };
     let runs = vec![scheduler.attempt("real runs", &fast, Engine::Calm, Some(SAMPLE_WORK))?];
-    if exercise(&runs, theorem) {
+    if are_enough(&runs) {
         return Ok(Some(runs));
     }
 
     let runs = Vec::from_iter(late_requests(scheduler, witness, theorem)?);
-    if exercise(&runs, theorem) {
+    if are_enough(&runs) {
         return Ok(Some(runs));
     }
 
     let runs = Vec::from_iter(lone_attempt(scheduler, witness)?);
-    Ok(exercise(&runs, theorem).then_some(runs))
+    Ok(are_enough(&runs).then_some(runs))
 }
 
 /// Makes a run in which the requests keep coming. A process that does not lead may drop its
