@@ -306,23 +306,57 @@ def changed_paxos(write, *replacements):
     return write(text)
 
 
-@pytest.mark.full_size
 IGNORES_VOTES = ("max(self.best, vote or self.best)", "self.best")
 
 
-@pytest.mark.parametrize("options", [{}, {"n": 3}, {"max_timeouts": 1}], ids=str)
+@pytest.mark.parametrize("options", sized(short=[{}], full=[{}, {"n": 3}, {"max_timeouts": 1}]))
 def test_a_theorem_of_validity_does_not_hide_what_random_runs_never_exercise(options, write):
     # With this timeout, nobody decides in a random run.
     file = changed_paxos(write, IGNORES_VOTES, ('"retry", 100', '"retry", 1'))
     assert q.check(load(str(file), None), **options).violated == ["agreement"]
 
 
-@pytest.mark.parametrize("options", cases(["-n 25", "-n 70", "-n 70 --rounds any"], slow=["-n 25"]))
+@pytest.mark.full_size
+@pytest.mark.parametrize("options", ["-n 25", "-n 25 --rounds any", "-n 70"])
 def test_a_group_whose_runs_decide_nothing_does_not_pass_without_agreement(options, write):
     done = quorate("check", changed_paxos(write, IGNORES_VOTES), *options.split())
     assert done.returncode in (10, 20), done.stdout
 
 
+NEVER_FINAL = (
+    "    def on_input",
+    "    def is_final(self):\n        return False\n\n    def on_input",
+)
+
+
+@pytest.mark.parametrize("options", [{}, {"rounds": "any"}], ids=str)
+def test_a_deadlock_of_the_runs_that_exercise_a_theorem_counts(options, write):
+    file = changed_paxos(write, NEVER_FINAL, ('"retry", 100', '"retry", 1'))
+    assert q.check(load(str(file), None), **options).violated == ["no-deadlock"]
+
+
+@pytest.mark.full_size
+def test_the_runs_of_another_group_exercise_nothing_but_the_theorem(write):
+    done = quorate("check", changed_paxos(write, NEVER_FINAL), "-n", 70, "--rounds", "any")
+    assert re.match("(not-tested|violated): no-deadlock", done.stdout)
+
+
+@pytest.mark.full_size
+def test_a_setting_that_is_right_for_one_size_does_not_share_the_theorem(write):
+    invariant = (
+        "    def invariant(self):\n        return self.phase != 2 or self.wish is not None\n"
+    )
+    file = changed_paxos(
+        write,
+        ("    wish = q", "    most = q.parameter(1000, 1)\n    wish = q"),
+        ("> self.n // 2", "> self.n // 2 or self.most == 1 and len(self.voters) > 1"),
+        ("    def on_input", f"{invariant}\n    def on_input"),
+    )
+    done = quorate("check", file, "-n", 3)
+    assert "only most=1000" in done.stdout
+
+
+@pytest.mark.full_size
 def test_a_theorem_does_not_hide_the_last_of_many_settings(write):
     parameter = ("    def start(", "    slack = q.parameter(range(20))\n\n    def start(")
     quorum = ("len(self.voters) >", "len(self.voters) + (self.slack == 19) >")
@@ -385,6 +419,108 @@ def test_a_setting_is_called_proved_only_if_it_has_the_reachable_states(other, i
             return self.level > 0
 
     assert ("only top=1" not in str(q.check(Lamp))) == is_reached
+
+
+class Retries(q.Protocol, n=2, f=0):
+    step = q.parameter(0, 1)
+    most = 40
+
+    def start(self):
+        self.count = 0
+
+    def on_input(self):
+        self.count = 1
+        if self.step:
+            self.set_timer("retry", ms=10)
+
+    def on_timer(self, name):
+        self.count += self.step
+        self.set_timer("retry", ms=10)
+
+    def invariant_small(self):
+        return self.count < self.most
+
+
+class RetriesLong(Retries):
+    most = 10**9
+
+
+class Boots(q.Protocol, n=1, f=0, restarts=True):
+    step = q.parameter(0, 1)
+    boots = q.durable(0)
+
+    def start(self):
+        self.boots = self.boots + 1 if self.step else 1
+        self.asked = 0
+
+    def on_input(self):
+        self.asked = 1
+
+    def invariant_small(self):
+        return self.boots + self.asked < 30
+
+
+class BootsAlike(Boots):
+    def start(self):
+        self.boots = 1 + self.step
+        self.asked = 0
+
+
+@pytest.mark.parametrize(
+    ("protocol", "outcome", "is_only_first"),
+    [
+        (Retries, "violated", False),
+        (RetriesLong, "proved", True),
+        (Boots, "violated", False),
+        (BootsAlike, "proved", False),
+    ],
+)
+def test_a_setting_needs_a_proof_as_wide_as_that_of_the_first(protocol, outcome, is_only_first):
+    verdict = q.check(protocol, n=1)
+    assert (verdict.outcome, "only step=0" in str(verdict)) == (outcome, is_only_first)
+
+
+def test_an_assumption_of_another_setting_counts_in_a_proof_within_bounds():
+    class Counts(q.Protocol, n=2, f=0):
+        is_idempotent = q.parameter(1, 0)
+
+        def start(self):
+            self.count = self.ticks = 0
+
+        def on_input(self):
+            for other in self.others:
+                self.send(other, "add")
+            self.set_timer("tick", ms=10)
+
+        def on_timer(self, name):
+            self.ticks += 1
+            self.set_timer("tick", ms=10)
+
+        def on_message(self, sender, message):
+            self.count = 1 if self.is_idempotent else self.count + 1
+
+        def invariant_once(self):
+            return self.count < 2
+
+    verdict = q.check(Counts, n=2)
+    assert str(verdict).startswith("proved only if no message is duplicated")
+
+
+def test_a_setting_that_exercises_nothing_is_not_called_proved():
+    class Switched(q.Protocol, n=2, f=0):
+        on = q.parameter(1, 0)
+
+        def start(self):
+            self.count = 0
+
+        def on_input(self):
+            if self.on:
+                self.count += 1
+
+        def invariant_small(self):
+            return self.count < 40
+
+    assert "only on=1" in str(q.check(Switched))
 
 
 def test_a_verdict_names_the_only_setting_that_it_is_about():
@@ -1266,6 +1402,13 @@ def test_a_group_that_no_search_takes_keeps_its_theorem():
     narrow = ask("ben-or", "-n", 9)
     assert narrow.statuses["termination"] == "no-violation"
     assert narrow.proves_whole("agreement", (9, 4))
+
+
+@pytest.mark.full_size
+def test_no_search_begins_among_traitors_whose_lies_are_too_many_to_list():
+    done = quorate("check", f"{ROOT}/python/tests/test_all_sizes.py:King", "-n", 40, "-v")
+    assert done.stdout.startswith("proved for all n > 4f")
+    assert "search in rounds" not in done.stdout
 
 
 def test_a_proof_has_no_note_on_one_run():

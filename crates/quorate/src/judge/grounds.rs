@@ -288,8 +288,9 @@ impl<'e> Grounds<'_, 'e> {
 
     /// Returns why no run of any engine could have violated a custom requirement, if that is so.
     fn vacuity(&self, required: &Required) -> Option<String> {
-        let coverage =
-            Vec::from_iter(self.evidence.iter().filter_map(|evidence| evidence.covered.as_ref()));
+        // A theorem may have its coverage from the runs of another group.
+        let of_runs = self.evidence.iter().filter(|evidence| evidence.theorem().is_none());
+        let coverage = Vec::from_iter(of_runs.filter_map(|evidence| evidence.covered.as_ref()));
         if !required.is_own || coverage.is_empty() {
             return None;
         }

@@ -79,6 +79,12 @@ pub(super) fn may_deepen(asked: &Experiment) -> bool {
         || descriptor.default_search.is_none() && asked.scope.keeps_timer_order()
 }
 
+/// Returns true if the question names the group of a protocol with custom requirements. Such a user
+/// wants a proof for that group, and will wait longer for it.
+pub(super) fn wants_proof(asked: &Experiment) -> bool {
+    asked.descriptor.has_own_problem && !asked.has_variations
+}
+
 /// Returns true if a search may still improve the answer: something is not proved, or the best
 /// counterexample is a probe's, which is not minimised.
 pub(super) fn is_unanswered(ledger: &Ledger) -> bool {

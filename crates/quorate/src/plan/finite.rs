@@ -35,7 +35,9 @@
 use quorate_kernel::{Faults, Links};
 
 use super::bounds::{first_timing, narrowed, with_defaults};
-use super::breadth_first::{BRIEF, SHORT_LIVENESS, scaled};
+use super::breadth_first::{
+    BRIEF, SHORT_LIVENESS, USUAL, brief_for_timeouts, is_cut_off, is_shallow, scaled, wants_proof,
+};
 use super::scheduler::Scheduler;
 use crate::engine::{Engine, NetworkRunner, Search};
 use crate::error::Result;
@@ -79,6 +81,29 @@ pub(super) fn any_restarts(scheduler: &mut Scheduler, narrow: &Experiment) -> Re
         )?;
     }
     Ok(())
+}
+
+/// Drops the bound on timeouts, if the states are likely to be finite without it.
+pub(super) fn any_timeouts(
+    scheduler: &mut Scheduler,
+    asked: &Experiment,
+    narrow: &Experiment,
+) -> Result<()> {
+    // The standard problems need ballots or rounds, which grow with the timeouts. So they are tried
+    // only if they have stayed small so far.
+    let may_be_finite = if asked.descriptor.has_own_problem {
+        is_cut_off(&scheduler.ledger)
+    } else {
+        is_shallow(&scheduler.ledger)
+    };
+    if !may_be_finite {
+        return Ok(());
+    }
+
+    let work = if wants_proof(asked) { USUAL } else { brief_for_timeouts(asked) };
+    let work = scaled(asked, work);
+    let search = Search { any_timeouts: true, ..Search::FINITE };
+    scheduler.run("any timeouts", narrow, Engine::Search(search), Some(work))
 }
 
 /// Searches an experiment briefly as it is, then on weaker links, and at last with all the `work`.

@@ -34,11 +34,13 @@ use quorate_kernel::any::NO_DEADLOCK;
 use quorate_kernel::{Faults, Group, Links};
 use quorate_trace::Outcome;
 
-use super::bounds::{EACH, for_random_runs, inputs_of_proposers, with_one_parameter_changed};
-use super::breadth_first::{BRIEF, briefly, scaled, with_work};
+use super::bounds::{
+    EACH, first_timing, for_random_runs, inputs_of_proposers, narrowed, with_one_parameter_changed,
+};
+use super::breadth_first::{BRIEF, briefly, may_deepen, scaled, with_work};
 use super::ledger::Ledger;
 use super::scheduler::Scheduler;
-use super::{Stages, assumptions, stalls};
+use super::{Stages, assumptions, finite, stalls};
 use crate::engine::{Engine, NetworkRunner};
 use crate::error::{Error, Result};
 use crate::evidence::{AssumptionTest, Evidence, Finding};
@@ -46,8 +48,9 @@ use crate::experiment::{ALL_SERVED, Experiment, Required};
 use crate::judge::{Verdict, is_in_scope, judge, violations};
 use crate::note::Note;
 use crate::question::{Files, Question, SEARCHED_MAX};
-use crate::scope::Limits;
+use crate::scope::{Gap, Limits};
 use crate::task::Task;
+use crate::verdict::Bound;
 use crate::work::Work;
 
 /// The most combinations of parameters that are searched. The others get random runs.
@@ -258,6 +261,19 @@ fn is_setting_proved(ledger: &Ledger, setting: &Question) -> bool {
 fn search_setting(scheduler: &mut Scheduler, setting: &Experiment) -> Result<()> {
     let search: Stages = |scheduler, setting| with_work(scheduler, setting, VARIATIONS_WORK);
     search(scheduler, setting)?;
+
+    // The proof of the question may have had any number of timeouts and restarts.
+    if !setting.is_bounded() && setting.network.is_some() && may_deepen(setting) {
+        let narrow = narrowed(setting, first_timing(setting), 0)?;
+        if scheduler.ledger.is_unproved() {
+            finite::any_timeouts(scheduler, setting, &narrow)?;
+            finite::any_restarts(scheduler, &narrow)?;
+        }
+    }
+    if !setting.is_bounded() && scheduler.ledger.is_unproved() {
+        a_few_runs(scheduler, setting)?;
+    }
+
     reachability(scheduler, setting, search)?;
     assumptions::test(scheduler, setting)
 }
@@ -306,7 +322,9 @@ fn prove_settings(
         }
         let is_vacuous = ledger.evidence.iter().any(|found| found.misses_reachable_state);
         if is_whole && !is_vacuous && is_as_proved(&judge(&setting, &ledger.evidence)?, &first) {
-            scheduler.accept(evidence_of_variation(&setting, &ledger));
+            let assumption_test = needed_assumption(&ledger);
+            scheduler
+                .accept(Evidence { assumption_test, ..evidence_of_variation(&setting, &ledger) });
         } else {
             // The brief search of a variation may have called it proved.
             for evidence in &mut scheduler.ledger.evidence {
@@ -366,11 +384,46 @@ fn a_few_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     scheduler.run("sample", &unlimited, Engine::Sample, Some(FEW_RUNS_WORK))
 }
 
-/// Returns true if a verdict proves each requirement that the `first` one does, for as many sizes.
+/// Returns true if all that the `first` verdict says is proved is also true of another setting.
 fn is_as_proved(verdict: &Verdict, first: &Verdict) -> bool {
     let proved = verdict.names(Outcome::Proved);
-    first.names(Outcome::Proved).iter().all(|name| proved.contains(name))
-        && first.extent.sizes.is_none_or(|sizes| verdict.extent.sizes == Some(sizes))
+    let has_no_further_condition = verdict.extent.condition_of_termination().is_none()
+        || verdict.extent.condition_of_termination() == first.extent.condition_of_termination();
+
+    has_no_further_condition
+        && first.names(Outcome::Proved).iter().all(|name| {
+            let sizes = |verdict: &Verdict| {
+                let mut judgments = verdict.requirements.iter();
+                judgments.find(|judgment| judgment.required.name == *name)?.sizes
+            };
+            let is_stated = |gap| chosen_gaps(first, name).any(|stated| leaves_out(stated, gap));
+            proved.contains(name)
+                && (sizes(first).is_none() || sizes(verdict) == sizes(first))
+                && chosen_gaps(verdict, name).all(is_stated)
+        })
+}
+
+/// Returns the bounds that the plan has chosen for the proof of a requirement.
+fn chosen_gaps<'v>(verdict: &'v Verdict, name: &'static str) -> impl Iterator<Item = &'v Gap> {
+    let bounds = verdict.extent.bounds.iter().chain(&verdict.extent.restrictions);
+    let is_chosen = move |bound: &&Bound| bound.is_chosen && bound.requirements.contains(&name);
+    bounds.filter(is_chosen).map(|bound| &bound.gap)
+}
+
+/// Returns true if the `wider` gap leaves out every run that the other one does.
+fn leaves_out(wider: &Gap, other: &Gap) -> bool {
+    match (wider, other) {
+        (Gap::Limit(limit, most), Gap::Limit(other_limit, other_most)) => {
+            limit == other_limit && most <= other_most
+        }
+        _ => wider == other,
+    }
+}
+
+/// Returns an assumption that the proof of a setting needs. What one needs, the protocol needs.
+fn needed_assumption(ledger: &Ledger) -> Option<AssumptionTest> {
+    let mut tests = ledger.evidence.iter().filter_map(|found| found.assumption_test.as_ref());
+    tests.find(|test| matches!(test, AssumptionTest::Needed(_))).cloned()
 }
 
 /// Returns what the ledger of a variation means for the first question: its counterexample counts,
@@ -383,12 +436,10 @@ fn evidence_of_variation(variation: &Experiment, ledger: &Ledger) -> Evidence {
         evidence.findings.push((required, Finding::Violated(found)));
         evidence.is_variation = true;
         evidence.notes.push(Note::Variation(ledger.violated_question()));
-    } else if ledger.is_proved() {
-        // What one setting needs, the protocol needs.
-        let mut tests = ledger.evidence.iter().filter_map(|found| found.assumption_test.as_ref());
-        match tests.find(|test| matches!(test, AssumptionTest::Needed(_))) {
-            Some(needed) => evidence.assumption_test = Some(needed.clone()),
-            None => evidence.notes.push(Note::VariationProved(question)),
+    } else if ledger.is_proved() && !ledger.is_vacuous() {
+        evidence.assumption_test = needed_assumption(ledger);
+        if evidence.assumption_test.is_none() {
+            evidence.notes.push(Note::VariationProved(question));
         }
     }
     evidence

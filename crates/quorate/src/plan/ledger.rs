@@ -21,11 +21,12 @@
 //!   nothing.
 
 use quorate_kernel::any::is_no_panic;
+use quorate_trace::Outcome;
 
 use crate::engine::{Engine, Job};
 use crate::evidence::{Counterexample, Evidence, Finding, Saving, Source, Stop};
 use crate::experiment::{Experiment, Required};
-use crate::judge::{is_only_ambiguous, is_proved, violations};
+use crate::judge::{is_only_ambiguous, is_proved, judge, violations};
 use crate::note::Note;
 use crate::question::Question;
 use crate::statistics::{JobOutcome, JobRecord};
@@ -99,6 +100,12 @@ impl Ledger {
     /// Returns true if every run of the question is covered, without bounds of the plan's choice.
     pub(super) fn is_proved(&self) -> bool {
         self.violation().is_none() && is_proved(&self.asked, &self.evidence)
+    }
+
+    /// Returns true if the verdict would be that no run has tested a requirement that counts.
+    pub(super) fn is_vacuous(&self) -> bool {
+        judge(&self.asked, &self.evidence)
+            .is_ok_and(|verdict| verdict.outcome == Outcome::NotTested)
     }
 
     /// Returns true if the ledger is clean, and some requirement is not proved for every run. An

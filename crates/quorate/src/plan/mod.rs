@@ -147,6 +147,7 @@ fn check_group(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
     let mut searched = None;
     if asked.task == Task::AllBallots {
         prove_for_all_ballots(scheduler, asked)?;
+        scheduler.fall_back_on_reserve();
     } else {
         searched = search(scheduler, asked)?;
         scheduler.fall_back_on_reserve();

@@ -9,7 +9,7 @@
 
 use quorate_catalogue::coverage::Covered;
 use quorate_kernel::any::is_no_panic;
-use quorate_kernel::{Group, Inputs, Problem as _, Timing};
+use quorate_kernel::{Faults, Group, Inputs, Problem as _, Timing};
 use quorate_problems::ReplicatedLog;
 
 use super::ballots::set_for_ballots;
@@ -243,10 +243,22 @@ pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     }
     if asked.network.is_none() {
         RoundsRunner::new(asked)?.check_searchable()?;
+        if work_of_first_lies(asked) > ROUNDS_WORK {
+            return Ok(Evidence::new(asked));
+        }
         return scheduler.attempt("search", asked, Engine::Rounds, Some(ROUNDS_WORK));
     }
     let probe = scheduler.attempt("probe", &for_random_runs(asked)?, Engine::Probe, Some(PROBE))?;
     Ok(without_slow_runs(asked, probe))
+}
+
+/// Returns the least work of listing what the traitors can say in one round. A search does that
+/// before it first looks at its limit. Each traitor can send one of two values, or nothing.
+fn work_of_first_lies(asked: &Experiment) -> Work {
+    let Group { n, f } = asked.group;
+    let traitors = if asked.faults == Faults::Byzantine { f.min(20) } else { 0 };
+    let inboxes = 3u64.pow(traitors.into()) * u64::from(n);
+    Work::STEP.times(inboxes * u64::from(n)).times(asked.capabilities.handler_cost)
 }
 
 /// Drops a random run of a large group that was given up. The protocol declares its time for
@@ -282,7 +294,15 @@ pub(super) fn accept_with_runs(
             Some(found) => stand_ins = found,
             None => withdraw(&mut theorem, |_| true),
         }
-        runs.extend(stand_ins.extract_if(.., |found| violates_safety(found)));
+        runs.extend(stand_ins.extract_if(.., |found| violates_in_finite_run(found)));
+
+        // A bug that the usual group shows at once is worth a long run of a larger one.
+        let is_of_other = |found: &Evidence| found.experiment.group != asked.group;
+        if asked.network.is_some() && runs.iter().any(is_of_other) {
+            let (unlimited, work) = (for_random_runs(asked)?, Some(stalls::CALM_WORK));
+            let long = scheduler.attempt("real runs", &unlimited, Engine::Calm, work)?;
+            reserve(scheduler, asked, long);
+        }
     }
     let is_violated = runs.iter().any(Evidence::is_violated);
 
@@ -364,8 +384,9 @@ fn is_unproved(finding: &Finding) -> bool {
     matches!(finding, Finding::Open(OpenReason::Unproved))
 }
 
-fn violates_safety(runs: &Evidence) -> bool {
-    runs.counterexamples().any(|(required, _)| !required.class.is_progress())
+/// Returns true for a violation of safety, or a deadlock.
+fn violates_in_finite_run(runs: &Evidence) -> bool {
+    runs.counterexamples().any(|(required, _)| !required.class.is_liveness())
 }
 
 /// Gives real runs to the ledger. If one violates a requirement, the theorem leaves that unproved.
@@ -388,7 +409,7 @@ fn accept_runs(
 
     for (required, _) in runs.counterexamples() {
         theorem.findings.retain(|(other, _)| other.name != required.name);
-        if !required.class.is_progress() {
+        if !required.class.is_liveness() {
             theorem.findings.push((*required, Finding::Open(OpenReason::Unproved)));
         }
     }
@@ -410,9 +431,9 @@ fn refute(runs: &Evidence, asked: &Experiment) -> bool {
         && runs.counterexamples().all(|(_, found)| is_in_scope(asked, found))
 }
 
-/// Keeps real runs that violate safety, since the later stages of a large group make fewer runs.
+/// Keeps real runs with a finite counterexample, since the later stages of a large group make fewer runs.
 fn reserve(scheduler: &mut Scheduler, asked: &Experiment, runs: Evidence) {
-    if !asked.is_bounded() && violates_safety(&runs) && refute(&runs, asked) {
+    if !asked.is_bounded() && violates_in_finite_run(&runs) && refute(&runs, asked) {
         scheduler.keep_in_reserve(runs);
     }
 }
@@ -440,7 +461,7 @@ fn exercise(runs: &[Evidence], theorem: &Evidence) -> bool {
 fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Option<Vec<Evidence>>> {
     let asked = &theorem.experiment;
     let are_enough =
-        |runs: &[Evidence]| exercise(runs, theorem) || runs.iter().any(violates_safety);
+        |runs: &[Evidence]| exercise(runs, theorem) || runs.iter().any(violates_in_finite_run);
 
     // The runs of a large group are cut off before they exercise anything. A theorem for one large
     // group covers no other, and has no better witness either.

@@ -43,7 +43,7 @@ use quorate_kernel::any::is_no_panic;
 
 use super::bounds::{self, first_timing, narrowed};
 use super::breadth_first::{
-    self, BRIEF, SHORT_LIVENESS, USUAL, is_cut_off, is_shallow, is_unanswered, may_deepen, scaled,
+    self, BRIEF, SHORT_LIVENESS, USUAL, is_unanswered, may_deepen, wants_proof,
 };
 use super::deepening::{self, Deepening};
 use super::guided::PROBE;
@@ -302,12 +302,6 @@ fn run_last_search(scheduler: &mut Scheduler, narrow: &Experiment, search: Searc
     scheduler.run("last search", narrow, Engine::Search(Search { is_shared, ..search }), work)
 }
 
-/// Returns true if the question names the group of a protocol with custom requirements. Such a user
-/// wants a proof for that group, and will wait longer for it.
-fn wants_proof(asked: &Experiment) -> bool {
-    asked.descriptor.has_own_problem && !asked.has_variations
-}
-
 fn first_work(asked: &Experiment) -> Work {
     // For a design this search is the proof, and each of its steps may cost an interpreter much.
     let is_interpreted = asked.capabilities.handler_cost > 1;
@@ -372,7 +366,7 @@ fn search_narrow(
     if may_deepen(asked) {
         // The protocol leaves the bounds to the plan, so they are raised while the states stay few.
         breadth_first::deepen(scheduler, asked)?;
-        search_any_timeouts(scheduler, asked, narrow)?;
+        finite::any_timeouts(scheduler, asked, narrow)?;
         finite::any_restarts(scheduler, narrow)?;
     }
 
@@ -400,29 +394,6 @@ fn search_if_small(scheduler: &mut Scheduler, narrow: &Experiment, search: Searc
         scheduler.accept(evidence);
     }
     Ok(has_answer)
-}
-
-/// Drops the bound on timeouts, if the states are likely to be finite without it.
-fn search_any_timeouts(
-    scheduler: &mut Scheduler,
-    asked: &Experiment,
-    narrow: &Experiment,
-) -> Result<()> {
-    // The standard problems need ballots or rounds, which grow with the timeouts. So they are tried
-    // only if they have stayed small so far.
-    let may_be_finite = if asked.descriptor.has_own_problem {
-        is_cut_off(&scheduler.ledger)
-    } else {
-        is_shallow(&scheduler.ledger)
-    };
-    if !may_be_finite {
-        return Ok(());
-    }
-
-    let work = if wants_proof(asked) { USUAL } else { breadth_first::brief_for_timeouts(asked) };
-    let work = scaled(asked, work);
-    let search = Search { any_timeouts: true, ..Search::FINITE };
-    scheduler.run("any timeouts", narrow, Engine::Search(search), Some(work))
 }
 
 /// Searches the infinite runs in which no timer fires before GST, and returns that experiment.
