@@ -506,6 +506,30 @@ def test_an_assumption_of_another_setting_counts_in_a_proof_within_bounds():
     assert str(verdict).startswith("proved only if no message is duplicated")
 
 
+@pytest.mark.parametrize("options", [{}, {"n": 1}], ids=str)
+def test_a_verdict_has_the_assumptions_of_each_setting(options):
+    class Tosses(q.Protocol, n=1, f=0):
+        assumes = ("random-choices",)
+        has_coin = q.parameter(0, 1)
+
+        def start(self):
+            self.is_done = False
+
+        def on_input(self):
+            self.set_timer("toss", ms=1)
+
+        def on_timer(self, name):
+            self.is_done = not self.has_coin or self.choose([False, True])
+            if not self.is_done:
+                self.set_timer("toss", ms=1)
+
+        def eventually_always_done(self):
+            return self.is_done
+
+    assert not q.check(Tosses, set={"has_coin": 0}, **options).json["probabilistic"]
+    assert q.check(Tosses, **options).json["probabilistic"]
+
+
 def test_a_setting_that_exercises_nothing_is_not_called_proved():
     class Switched(q.Protocol, n=2, f=0):
         on = q.parameter(1, 0)
@@ -1409,6 +1433,13 @@ def test_no_search_begins_among_traitors_whose_lies_are_too_many_to_list():
     done = quorate("check", f"{ROOT}/python/tests/test_all_sizes.py:King", "-n", 40, "-v")
     assert done.stdout.startswith("proved for all n > 4f")
     assert "search in rounds" not in done.stdout
+
+
+@pytest.mark.full_size
+def test_the_first_search_of_a_large_group_in_rounds_counts_the_cost_of_python():
+    done = quorate("check", f"{ROOT}/python/tests/test_all_sizes.py:King", "-n", 13, "-v")
+    assert done.stdout.startswith("proved for all n > 4f")
+    assert re.search(r"search in rounds +0\.0[0-2]  unfinished", done.stdout)
 
 
 def test_a_proof_has_no_note_on_one_run():

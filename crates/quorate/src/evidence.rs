@@ -27,6 +27,7 @@ use quorate_threshold::theorem::Sizes;
 use quorate_trace::text::{grouped, plural};
 use quorate_trace::validator::CounterexampleKind;
 
+use crate::assumed::Assumed;
 use crate::experiment::{Experiment, Required};
 use crate::note::Note;
 use crate::phrase::count;
@@ -59,6 +60,8 @@ pub(crate) struct Evidence {
     pub(crate) clock_use: ClockUse,
     /// What has become of a proof without a rule of the model.
     pub(crate) assumption_test: Option<AssumptionTest>,
+    /// What the proof of another setting assumes, if the verdict is to cover that setting.
+    pub(crate) assumed_in_setting: Vec<Assumed>,
     /// Whether no run was found for something that the protocol says can happen. A proof may then
     /// be vacuous.
     pub(crate) misses_reachable_state: bool,
@@ -434,6 +437,7 @@ impl Evidence {
             covered: None,
             clock_use: ClockUse::default(),
             assumption_test: None,
+            assumed_in_setting: Vec::new(),
             misses_reachable_state: false,
             ballot_obstacle: None,
             saving: None,

@@ -154,7 +154,11 @@ pub(super) fn variations(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
             }
             Ok(())
         })?;
-        scheduler.accept(evidence_of_variation(&variation, &ledger));
+        if is_setting && ledger.is_proved() && !ledger.is_vacuous() {
+            scheduler.accept(evidence_of_setting(&variation, &ledger)?);
+        } else {
+            scheduler.accept(evidence_of_variation(&variation, &ledger));
+        }
 
         if is_setting && asked.network.is_some() && ledger.last_search().is_none() {
             are_settings_too_large = true;
@@ -322,9 +326,7 @@ fn prove_settings(
         }
         let is_vacuous = ledger.evidence.iter().any(|found| found.misses_reachable_state);
         if is_whole && !is_vacuous && is_as_proved(&judge(&setting, &ledger.evidence)?, &first) {
-            let assumption_test = needed_assumption(&ledger);
-            scheduler
-                .accept(Evidence { assumption_test, ..evidence_of_variation(&setting, &ledger) });
+            scheduler.accept(evidence_of_setting(&setting, &ledger)?);
         } else {
             // The brief search of a variation may have called it proved.
             for evidence in &mut scheduler.ledger.evidence {
@@ -420,7 +422,17 @@ fn leaves_out(wider: &Gap, other: &Gap) -> bool {
     }
 }
 
-/// Returns an assumption that the proof of a setting needs. What one needs, the protocol needs.
+/// Returns the evidence of a setting that the verdict covers. What its proof assumes or needs, the
+/// protocol does.
+fn evidence_of_setting(setting: &Experiment, ledger: &Ledger) -> Result<Evidence> {
+    let mut evidence = evidence_of_variation(setting, ledger);
+    evidence.assumption_test = needed_assumption(ledger);
+    if setting.capabilities.lists_settings_to_check {
+        evidence.assumed_in_setting.clone_from(&judge(setting, &ledger.evidence)?.extent.assumes);
+    }
+    Ok(evidence)
+}
+
 fn needed_assumption(ledger: &Ledger) -> Option<AssumptionTest> {
     let mut tests = ledger.evidence.iter().filter_map(|found| found.assumption_test.as_ref());
     tests.find(|test| matches!(test, AssumptionTest::Needed(_))).cloned()

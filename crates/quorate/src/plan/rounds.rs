@@ -50,7 +50,7 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     } else if scheduler.ledger.has_theorem() || scheduler.ledger.has_vacuous_theorem() {
         guided::sample(scheduler, asked)?;
         if n <= SEARCHED_MAX && scheduler.ledger.is_clean() {
-            scheduler.run("search", asked, Engine::Rounds, Some(REMAINDER_WORK))?;
+            scheduler.run("search", asked, Engine::Rounds, Some(limited(asked, REMAINDER_WORK)))?;
         }
     } else if asked.has_variations && asked.descriptor.slow_groups.contains(&(n, f)) {
         runner.check_searchable()?;
@@ -87,6 +87,16 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
         sample_larger_groups(scheduler, asked)?;
     }
     Ok(())
+}
+
+/// Returns the limit of a search that is to take so much `work`. The inboxes of a large group seldom
+/// recur, so an interpreter pays for nearly every step.
+pub(super) fn limited(asked: &Experiment, work: Work) -> Work {
+    if asked.is_larger_than_usual() {
+        work.divided_by(asked.capabilities.handler_cost)
+    } else {
+        work
+    }
 }
 
 fn search_if_clean(

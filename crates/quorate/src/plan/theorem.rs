@@ -18,7 +18,7 @@ use super::breadth_first::briefly;
 use super::guided::PROBE;
 use super::scheduler::Scheduler;
 use super::unbounded::find_shallow_bugs;
-use super::{guided, stalls};
+use super::{guided, rounds, stalls};
 use crate::engine::{
     Engine, NetworkRunner, RoundsRunner, Search, TERMINATION, check_no_events,
     claims_in_other_models,
@@ -246,7 +246,8 @@ pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
         if work_of_first_lies(asked) > ROUNDS_WORK {
             return Ok(Evidence::new(asked));
         }
-        return scheduler.attempt("search", asked, Engine::Rounds, Some(ROUNDS_WORK));
+        let work = rounds::limited(asked, ROUNDS_WORK);
+        return scheduler.attempt("search", asked, Engine::Rounds, Some(work));
     }
     let probe = scheduler.attempt("probe", &for_random_runs(asked)?, Engine::Probe, Some(PROBE))?;
     Ok(without_slow_runs(asked, probe))

@@ -289,6 +289,9 @@ impl Extent {
             }
             extent.assumes.extend(subject.guarantees.iter().cloned().map(Assumed::Guarantee));
         }
+        if leads_with_proof {
+            extent.add_assumptions_of_settings(subject, evidence);
+        }
         extent
     }
 
@@ -390,6 +393,23 @@ impl Extent {
             if self.only_if.iter().all(|condition| condition.assumption != *rule) {
                 self.assumes.push(Assumed::Rule(*rule));
             }
+        }
+    }
+
+    /// Records what only the proofs for other values of the parameters assume.
+    fn add_assumptions_of_settings(&mut self, asked: &Experiment, evidence: &[&Evidence]) {
+        for assumed in evidence.iter().flat_map(|found| &found.assumed_in_setting) {
+            if self.assumes.contains(assumed) {
+                continue;
+            }
+            if let Assumed::Rule(rule) = *assumed {
+                if self.only_if.iter().any(|condition| condition.assumption == rule) {
+                    continue;
+                }
+                self.is_probabilistic |= rule == Assumption::RandomChoices;
+                self.undeclared_rules.extend(asked.is_undeclared(rule).then_some(rule));
+            }
+            self.assumes.push(assumed.clone());
         }
     }
 
