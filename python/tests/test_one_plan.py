@@ -547,6 +547,28 @@ def test_a_setting_that_exercises_nothing_is_not_called_proved():
     assert "only on=1" in str(q.check(Switched))
 
 
+def test_a_setting_in_which_nobody_decides_is_not_called_proved():
+    class Mute(q.Protocol):
+        is_mute = q.parameter(0, 1)
+
+        def start(self):
+            self.count = 0
+
+        def on_input(self, value):
+            self.count = 1
+            if self.me == 0:
+                self.broadcast(value)
+
+        def on_message(self, sender, message):
+            if not self.is_mute:
+                self.decide(message)
+
+        def invariant_small(self):
+            return self.count < 2
+
+    assert "only is_mute=0" in str(q.check(Mute))
+
+
 def test_a_verdict_names_the_only_setting_that_it_is_about():
     assert "only bits=1" in str(q.check(Codes, guided=1))
 
@@ -1429,15 +1451,16 @@ def test_a_group_that_no_search_takes_keeps_its_theorem():
 
 
 @pytest.mark.full_size
-def test_no_search_begins_among_traitors_whose_lies_are_too_many_to_list():
-    done = quorate("check", f"{ROOT}/python/tests/test_all_sizes.py:King", "-n", 40, "-v")
+@pytest.mark.parametrize("f", [0, 9])
+def test_no_search_begins_if_its_inputs_or_lies_are_too_many_to_list(f):
+    done = quorate("check", f"{ROOT}/python/tests/test_all_sizes.py:King", "-n", 40, "-f", f, "-v")
     assert done.stdout.startswith("proved for all n > 4f")
     assert "search in rounds" not in done.stdout
 
 
 @pytest.mark.full_size
 def test_the_first_search_of_a_large_group_in_rounds_counts_the_cost_of_python():
-    done = quorate("check", f"{ROOT}/python/tests/test_all_sizes.py:King", "-n", 13, "-v")
+    done = quorate("check", f"{ROOT}/python/tests/test_all_sizes.py:King", "-n", 10, "-v")
     assert done.stdout.startswith("proved for all n > 4f")
     assert re.search(r"search in rounds +0\.0[0-2]  unfinished", done.stdout)
 

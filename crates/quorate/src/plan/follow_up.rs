@@ -154,10 +154,13 @@ pub(super) fn variations(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
             }
             Ok(())
         })?;
-        if is_setting && ledger.is_proved() && !ledger.is_vacuous() {
-            scheduler.accept(evidence_of_setting(&variation, &ledger)?);
-        } else {
+        if !is_setting || ledger.violation().is_some() {
             scheduler.accept(evidence_of_variation(&variation, &ledger));
+        } else if ledger.is_proved() {
+            let first = judge(asked, &scheduler.ledger.evidence)?;
+            if is_as_proved(&judge(&variation, &ledger.evidence)?, &first) {
+                scheduler.accept(evidence_of_setting(&variation, &ledger)?);
+            }
         }
 
         if is_setting && asked.network.is_some() && ledger.last_search().is_none() {

@@ -243,7 +243,7 @@ pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     }
     if asked.network.is_none() {
         RoundsRunner::new(asked)?.check_searchable()?;
-        if work_of_first_lies(asked) > ROUNDS_WORK {
+        if work_of_first_round(asked) > ROUNDS_WORK {
             return Ok(Evidence::new(asked));
         }
         let work = rounds::limited(asked, ROUNDS_WORK);
@@ -253,13 +253,14 @@ pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     Ok(without_slow_runs(asked, probe))
 }
 
-/// Returns the least work of listing what the traitors can say in one round. A search does that
-/// before it first looks at its limit. Each traitor can send one of two values, or nothing.
-fn work_of_first_lies(asked: &Experiment) -> Work {
+/// Returns the least work of listing the inputs, and what the traitors can say in one round: one of
+/// two values, or nothing. A search does both before it first looks at its limit.
+fn work_of_first_round(asked: &Experiment) -> Work {
     let Group { n, f } = asked.group;
     let traitors = if asked.faults == Faults::Byzantine { f.min(20) } else { 0 };
     let inboxes = 3u64.pow(traitors.into()) * u64::from(n);
-    Work::STEP.times(inboxes * u64::from(n)).times(asked.capabilities.handler_cost)
+    let vectors = if asked.inputs.is_none() { 1 << n.min(32) } else { 1 };
+    Work::STEP.times(inboxes.max(vectors) * u64::from(n)).times(asked.capabilities.handler_cost)
 }
 
 /// Drops a random run of a large group that was given up. The protocol declares its time for
