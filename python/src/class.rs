@@ -450,7 +450,7 @@ impl Class {
             // No step is reused here, so this can take far longer than the search did.
             replay_within(catalogue, trace, resources).map_err(|error| match error {
                 Error::Unfinished(why) => Error::Unfinished(format!(
-                    "a run was found, but it must be repeated on plain objects, and {why}"
+                    "the run that the verdict shows must be repeated on plain objects, and {why}"
                 )),
                 error => error,
             })

@@ -180,7 +180,7 @@ pub(super) fn commander(
 ) -> Result<Process> {
     match given {
         Some(_) if descriptor.special.is_none() => {
-            refuse!("commander" => "{} has no commander and no king", descriptor.name)
+            refuse!("commander" => "{} has no commander or king to choose", descriptor.name)
         }
         Some(who) if who.0 >= group.n => {
             refuse!("commander" => "there is no {who}: the processes are p0 to p{}", group.n - 1)
