@@ -852,7 +852,7 @@ def test_a_large_group_gets_the_time_for_a_turn_of_each_process():
 
 @pytest.mark.full_size
 def test_a_group_with_too_many_inputs_for_a_search_is_tested():
-    assert ask("p01_nack.py", "-n", 21).statuses["agreement"] == "no-violation"
+    assert ask("p01_nack.py", "-n", 21, "--no-theorem").statuses["agreement"] == "no-violation"
 
 
 @pytest.mark.full_size
@@ -860,7 +860,7 @@ def test_a_group_with_too_many_inputs_for_a_search_is_tested():
     ("question", "engine"),
     [
         ("never_decides.py -n 12 -f 2", "search by ballots"),
-        ("p01_nack.py -n 12 -f 2", "search by ballots"),
+        ("p01_nack.py -n 12 -f 2 --no-theorem", "search by ballots"),
         ("raft-core -n 11", "breadth-first search"),
     ],
 )
