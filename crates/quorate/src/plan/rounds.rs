@@ -89,8 +89,8 @@ pub(super) fn check(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     Ok(())
 }
 
-/// Returns the limit of a search that is to take so much `work`. The inboxes of a large group seldom
-/// recur, so an interpreter pays for nearly every step.
+/// Returns the limit of a search that is to take so much `work`. The inboxes of a large group
+/// seldom recur, so an interpreter pays for nearly every step.
 pub(super) fn limited(asked: &Experiment, work: Work) -> Work {
     if asked.is_larger_than_usual() {
         work.divided_by(asked.capabilities.handler_cost)

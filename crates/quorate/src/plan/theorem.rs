@@ -433,7 +433,7 @@ fn refute(runs: &Evidence, asked: &Experiment) -> bool {
         && runs.counterexamples().all(|(_, found)| is_in_scope(asked, found))
 }
 
-/// Keeps real runs with a finite counterexample, since the later stages of a large group make fewer runs.
+/// Keeps real runs with a finite counterexample, which the later stages may not find again.
 fn reserve(scheduler: &mut Scheduler, asked: &Experiment, runs: Evidence) {
     if !asked.is_bounded() && violates_in_finite_run(&runs) && refute(&runs, asked) {
         scheduler.keep_in_reserve(runs);
