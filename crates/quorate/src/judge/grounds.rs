@@ -235,6 +235,7 @@ impl<'e> Grounds<'_, 'e> {
         for (evidence, finding) in statements {
             let is_only_of_method = evidence.is_saturated()
                 || matches!(finding, Finding::Open(OpenReason::BeyondMethod));
+            // That a prover has failed says nothing if no run can violate the requirement.
             let is_moot = matches!(finding, Finding::Open(OpenReason::Unproved))
                 && self.is_vacuous_in_every_run(name);
             if let Finding::Open(reason) = finding

@@ -154,6 +154,8 @@ pub(super) fn variations(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
             }
             Ok(())
         })?;
+
+        // A setting that is proved less than the question is left to the stage `settings`.
         if !is_setting || ledger.violation().is_some() {
             scheduler.accept(evidence_of_variation(&variation, &ledger));
         } else if ledger.is_proved() {
@@ -436,6 +438,7 @@ fn evidence_of_setting(setting: &Experiment, ledger: &Ledger) -> Result<Evidence
     Ok(evidence)
 }
 
+/// Returns the test of an assumption without which the proof in a ledger fails.
 fn needed_assumption(ledger: &Ledger) -> Option<AssumptionTest> {
     let mut tests = ledger.evidence.iter().filter_map(|found| found.assumption_test.as_ref());
     tests.find(|test| matches!(test, AssumptionTest::Needed(_))).cloned()

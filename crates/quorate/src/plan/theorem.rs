@@ -243,6 +243,7 @@ pub(super) fn first_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Resul
     }
     if asked.network.is_none() {
         RoundsRunner::new(asked)?.check_searchable()?;
+        // No counterexample is lost, since the later stages take all that no theorem proves.
         if work_of_first_round(asked) > ROUNDS_WORK {
             return Ok(Evidence::new(asked));
         }
@@ -333,6 +334,7 @@ pub(super) fn accept_with_runs(
         test_termination(scheduler, asked, &mut theorem)?;
     }
 
+    // An unproved requirement that these runs have exercised is tested, and no longer open.
     theorem.findings.retain(|(required, finding)| {
         let mut of_runs = runs.iter().filter_map(|found| found.finding(required.name));
         !is_unproved(finding) || !of_runs.any(Finding::is_exercised)
