@@ -480,15 +480,11 @@ impl Class {
         let notes_of_subject: Vec<String> =
             Python::attach(|py| self.subject.call_method1(py, "conclude", facts)?.extract(py))?;
 
-        // Some notes of the library name items of its Rust trait.
+        // This note of the library names an item of its Rust trait.
         let mut notes = Vec::new();
-        for note in &verdict.notes {
-            let translation = match note {
-                Note::GivenUp(_) => "Protocol::recovery_ticks is the class attribute recovery_ms",
-                Note::RoundsUnreached => "Protocol::round is self.round",
-                _ => continue,
-            };
-            notes.push(format!("In Python, {translation}."));
+        if verdict.notes.iter().any(|note| matches!(note, Note::GivenUp(_))) {
+            let text = "In Python, Protocol::recovery_ticks is the class attribute recovery_ms.";
+            notes.push(text.into());
         }
         notes.extend(notes_of_subject);
         Ok(notes)

@@ -73,9 +73,22 @@ pub(crate) struct Evidence {
     pub(crate) is_redone: bool,
     /// The file that certifies a theorem for all sizes, if the question asks for one.
     pub(crate) certificate: Option<Arc<[u8]>>,
+    /// Where a theorem about ballots has failed, if the question is about all sizes.
+    #[cfg(feature = "all-sizes")]
+    pub(crate) unproved_sizes: UnprovedSizes,
     pub(crate) statistics: Statistics,
     /// Remarks for the reader. No decision depends on them.
     pub(crate) notes: Vec<Note>,
+}
+
+/// The sizes at which a theorem has failed.
+#[cfg(feature = "all-sizes")]
+#[derive(Clone, Debug, Default)]
+pub(crate) struct UnprovedSizes {
+    /// The smallest of them in their order, each with the requirements that it leaves unproved.
+    pub(crate) smallest: Vec<(quorate_kernel::Group, Vec<String>)>,
+    /// The sizes below the first, if those are proved.
+    pub(crate) proved: Option<Sizes>,
 }
 
 /// The answer to the question whether a proof needs a rule of the model.
@@ -443,6 +456,8 @@ impl Evidence {
             saving: None,
             is_redone: false,
             certificate: None,
+            #[cfg(feature = "all-sizes")]
+            unproved_sizes: UnprovedSizes::default(),
             statistics: Statistics::default(),
             notes: Vec::new(),
         }

@@ -284,7 +284,7 @@ pub enum Note {
     BlockedTimers,
     #[display(
         "No run reached the bound on rounds, so the bound had no effect. If the protocol has \
-        rounds, return the current one from Protocol::round."
+        rounds, return the current one from Protocol::round, or in Python keep it in self.round."
     )]
     RoundsUnreached,
     #[display(
@@ -457,6 +457,11 @@ pub enum Note {
     // These notes are about a proof for every n and f.
     #[display("It is also proved for {sizes}{}.", except_for(except))]
     AlsoProved { sizes: Sizes, except: Vec<&'static str> },
+    #[display(
+        "The theorem for {_0} holds, but does not count, because no run that was tried could have \
+        violated it. Check that some process decides, or applies a command."
+    )]
+    UnexercisedTheorem(Sizes),
     #[display("{}", partly_proved(sizes, names))]
     PartlyProved { sizes: Sizes, names: Vec<&'static str> },
     #[display("Other values of n and f may fail: there is no proof for {_0}.")]
@@ -660,6 +665,7 @@ impl Note {
             | Self::OtherSizeMayBreak(..)
             | Self::OnlyQuorums
             | Self::FixedMembers
+            | Self::UnexercisedTheorem(_)
             | Self::PartlyProved { .. }
             | Self::NoProofOfSizes { .. }
             | Self::SaveFailed(..)

@@ -5,8 +5,6 @@
 //! only copy and compare names, and see neither n nor f. The prover reaches them through a
 //! *machine*. A failed proof is no violation.
 
-use std::ops::ControlFlow;
-
 use quorate_all_sizes::marked::certificate::{Certificate, TERMINATION};
 use quorate_all_sizes::marked::{self, Obstacle, Proof, Prover};
 use quorate_all_sizes::{FaultKind, Lemma, Sizes, Theorem};
@@ -21,7 +19,7 @@ use crate::all_sizes::effort::Effort;
 use crate::all_sizes::reach;
 use crate::ballot_file::CertificateFile;
 use crate::error::{Result, refuse};
-use crate::evidence::{Evidence, Explored, Finding, OpenReason, Stop};
+use crate::evidence::{Evidence, Explored, Finding, OpenReason, Stop, UnprovedSizes};
 use crate::experiment::{Experiment, Required};
 use crate::note::Note;
 use crate::question::Question;
@@ -36,6 +34,9 @@ const CALL_UNITS: u64 = 5;
 
 /// The largest n at which a failed proof is examined.
 const N_MAX: u16 = 200;
+
+/// The most sizes without a proof that are listed. The search of each takes seconds.
+const UNPROVED_SIZES_MAX: usize = 100;
 
 const TOO_MANY_STATES: &str = "a process has too many states; drop what a finished phase no \
     longer needs, or give more time with --budget";
@@ -112,55 +113,8 @@ pub(super) fn prove(
     work: Option<Work>,
 ) -> Result<Evidence> {
     let attempt = Attempt::new(experiment, sizes, work)?;
-    let (mut evidence, is_group_easier) = attempt.evidence();
-    evidence.work = attempt.effort.work();
-
-    let Some(group) = fallback.filter(|_| is_group_easier) else { return Ok(evidence) };
-    let mut narrow = prove(experiment, group, None, work)?.after(evidence.work);
-    narrow.notes.push(Note::other_size_may_break(experiment, sizes));
-    Ok(narrow)
-}
-
-/// Calls `visit` with each of the `sizes` at which the proof fails, from the smallest on, and with
-/// the requirements that it leaves unproved there. Returns the sizes below the first, if those are
-/// proved.
-pub(crate) fn visit_unproved(
-    experiment: &Experiment,
-    sizes: Sizes,
-    work: Option<Work>,
-    visit: &mut dyn FnMut(Group, &[String]) -> ControlFlow<()>,
-) -> Result<Option<Sizes>> {
-    let attempt = Attempt::new(experiment, sizes, work)?;
-    let must_stop = |units| attempt.effort.must_stop(units);
-    let Ok(mut machine) = machine(experiment) else { return Ok(None) };
-    let mut prover =
-        Prover::new(&mut *machine, attempt.call_units(), attempt.theorem.clone(), &must_stop);
-    if prover.prove(&experiment.names.values).is_err() {
-        return Ok(None);
-    }
-
-    // More faults make a counterexample likelier, so for each n the largest f comes first.
-    let [least, most] = sizes.n.unwrap_or([1, N_MAX]);
-    let groups = (least..=most).flat_map(|n| (0..n).rev().map(move |f| Group { n, f }));
-    let mut first_unproved_n = None;
-    for group in groups.filter(|group| sizes.contains(group.n, group.f)) {
-        let unproved = prover.unproved_in(group);
-        let mut unproved = unproved.unwrap_or_else(|_| attempt.theorem.requirements.clone());
-        unproved.retain(|name| attempt.is_needed(name));
-        if unproved.is_empty() {
-            continue;
-        }
-        first_unproved_n.get_or_insert(group.n);
-        if visit(group, &unproved).is_break() {
-            break;
-        }
-    }
-
-    // If n is given, no smaller n was looked at.
-    if sizes.n.is_some() {
-        return Ok(None);
-    }
-    Ok(attempt.proved_up_to(first_unproved_n.unwrap_or(most + 1) - 1))
+    let evidence = attempt.evidence(fallback)?;
+    Ok(Evidence { work: attempt.effort.work(), ..evidence })
 }
 
 impl<'a> Attempt<'a> {
@@ -229,33 +183,58 @@ impl<'a> Attempt<'a> {
         CALL_UNITS * self.experiment.capabilities.handler_cost
     }
 
-    /// Tries the proof. Also returns true if it fails for fewer requirements in the group of the
-    /// experiment than for all sizes.
-    fn evidence(&self) -> (Evidence, bool) {
+    /// Tries the proof. If it fails, the same rules show at which sizes it does, or give a proof
+    /// for the `fallback`.
+    fn evidence(&self, fallback: Option<Sizes>) -> Result<Evidence> {
         let experiment = self.experiment;
         let must_stop = &|units| self.effort.must_stop(units);
         let mut machine = match machine(experiment) {
             Ok(machine) => machine,
-            Err(why) => return (self.refusal(Some(&why)), false),
+            Err(why) => return Ok(self.refusal(Some(&why))),
         };
 
+        let values = &experiment.names.values;
         let mut prover =
             Prover::new(&mut *machine, self.call_units(), self.theorem.clone(), must_stop);
-        let proof = match prover.prove(&experiment.names.values) {
+        let proof = match prover.prove(values) {
             Ok(proof) => proof,
-            Err(Obstacle::Refused(why)) => return (self.refusal(Some(&why)), false),
-            Err(Obstacle::Budget) if experiment.is_time_up() => {
-                return (Evidence { stopped: Some(Stop::TIME), ..self.refusal(None) }, false);
-            }
-            Err(Obstacle::Budget) => return (self.refusal(Some(TOO_MANY_STATES)), false),
+            Err(obstacle) => return Ok(self.evidence_of_obstacle(obstacle)),
         };
+        if self.are_all(&proof.certificate.theorem.requirements) {
+            return Ok(self.evidence_of(&proof));
+        }
+        if experiment.sizes.is_some() {
+            let unproved_sizes = self.unproved_sizes(&mut prover);
+            return Ok(Evidence { unproved_sizes, ..self.evidence_of(&proof) });
+        }
 
-        let is_group_easier = !self.are_all(&proof.certificate.theorem.requirements)
-            && prover.unproved_in(experiment.group).is_ok_and(|in_group| {
+        let is_group_easier = |_: &Sizes| {
+            prover.unproved_in(experiment.group).is_ok_and(|in_group| {
                 let mut for_all = proof.unproved.iter().map(|(name, _)| name);
                 for_all.any(|name| self.is_needed(name) && !in_group.contains(name))
-            });
-        (self.evidence_of(&proof), is_group_easier)
+            })
+        };
+        let Some(group) = fallback.filter(is_group_easier) else {
+            return Ok(self.evidence_of(&proof));
+        };
+
+        let narrow = Attempt::new(experiment, group, None)?;
+        let mut evidence = match prover.prove_within(group, values) {
+            Ok(proof) => narrow.evidence_of(&proof),
+            Err(obstacle) => narrow.evidence_of_obstacle(obstacle),
+        };
+        evidence.notes.push(Note::other_size_may_break(experiment, self.theorem.sizes));
+        Ok(evidence)
+    }
+
+    fn evidence_of_obstacle(&self, obstacle: Obstacle) -> Evidence {
+        match obstacle {
+            Obstacle::Refused(why) => self.refusal(Some(&why)),
+            Obstacle::Budget if self.experiment.is_time_up() => {
+                Evidence { stopped: Some(Stop::TIME), ..self.refusal(None) }
+            }
+            Obstacle::Budget => self.refusal(Some(TOO_MANY_STATES)),
+        }
     }
 
     /// Returns the evidence that the requirements in `proved` hold, and that the others are open.
@@ -352,23 +331,44 @@ impl<'a> Attempt<'a> {
         Evidence { notes, certificate, ..self.findings(proved, lemmas) }
     }
 
+    /// Returns the smallest sizes at which a proof fails.
+    fn unproved_sizes(&self, prover: &mut Prover<'_>) -> UnprovedSizes {
+        // More faults make a counterexample likelier, so for each n the largest f comes first.
+        let sizes = self.theorem.sizes;
+        let [least, most] = sizes.n.unwrap_or([1, N_MAX]);
+        let groups = (least..=most).flat_map(|n| (0..n).rev().map(move |f| Group { n, f }));
+
+        let mut smallest = Vec::new();
+        for group in groups.filter(|group| sizes.contains(group.n, group.f)) {
+            let unproved = prover.unproved_in(group);
+            let mut unproved = unproved.unwrap_or_else(|_| self.theorem.requirements.clone());
+            unproved.retain(|name| self.is_needed(name));
+            if !unproved.is_empty() {
+                smallest.push((group, unproved));
+            }
+            if smallest.len() == UNPROVED_SIZES_MAX {
+                break;
+            }
+        }
+
+        // If n is given, no smaller n was looked at.
+        let last_n = smallest.first().map_or(most, |(group, _)| group.n - 1);
+        let proved = if sizes.n.is_none() { self.proved_up_to(last_n, prover) } else { None };
+        UnprovedSizes { smallest, proved }
+    }
+
     /// Returns the sizes with at most so many processes, if the verifier accepts a proof for those.
-    fn proved_up_to(&self, last_n: u16) -> Option<Sizes> {
+    fn proved_up_to(&self, last_n: u16, prover: &mut Prover<'_>) -> Option<Sizes> {
         let sizes = Sizes { n: Some([1, last_n]), ..self.theorem.sizes };
         let fewest_faults = sizes.f.map_or(0, |[fewest, _]| fewest);
         if !(1..=last_n).any(|n| sizes.contains(n, fewest_faults)) {
             return None;
         }
 
-        let mut theorem = Theorem { sizes, ..self.theorem.clone() };
-        theorem.requirements.retain(|name| self.is_needed(name));
-        let must_stop = |units| self.effort.must_stop(units);
-        let mut machine = machine(self.experiment).ok()?;
-        let proof =
-            Prover::new(&mut *machine, self.call_units(), theorem, &must_stop).prove(&[]).ok()?;
-
-        let is_proved =
-            proof.unproved.is_empty() && verify(self.experiment, &proof.certificate).is_ok();
+        let mut certificate = prover.prove_within(sizes, &[]).ok()?.certificate;
+        certificate.theorem.requirements.retain(|name| self.is_needed(name));
+        let is_proved = self.are_all(&certificate.theorem.requirements)
+            && verify(self.experiment, &certificate).is_ok();
         is_proved.then_some(sizes)
     }
 }

@@ -150,7 +150,7 @@ pub(crate) fn judge(asked: &Experiment, evidence: &[Evidence]) -> Result<Verdict
     let search = searches.find(|found| found.theorem().is_none()).or(last_search);
     report.annotate(evidence, shown.map(|violation| violation.evidence).or(search), left_out);
     report.extent = Extent::new(&report, subject, &proofs, search, &relevant);
-    report.note_theorem(&proofs);
+    report.note_theorem(&proofs, evidence);
     Ok(Verdict(report))
 }
 

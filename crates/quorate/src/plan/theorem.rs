@@ -507,9 +507,11 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
         return Ok(Some(runs));
     }
 
-    let runs = Vec::from_iter(late_requests(scheduler, witness, theorem)?);
-    if are_enough(&runs) {
-        return Ok(Some(runs));
+    for has_head_start in [false, true] {
+        let runs = Vec::from_iter(late_requests(scheduler, witness, theorem, has_head_start)?);
+        if are_enough(&runs) {
+            return Ok(Some(runs));
+        }
     }
 
     let runs = Vec::from_iter(lone_attempt(scheduler, witness)?);
@@ -518,10 +520,14 @@ fn exercising_runs(scheduler: &mut Scheduler, theorem: &Evidence) -> Result<Opti
 
 /// Makes a run in which the requests keep coming. A process that does not lead may drop its
 /// request, and at first nobody leads. The prover for ballots covers any number of requests.
+///
+/// If all processes have equal timeouts, each votes for itself for ever. With a head start, the
+/// first timer of one process fires at once.
 fn late_requests(
     scheduler: &mut Scheduler,
     asked: &Experiment,
     theorem: &Evidence,
+    has_head_start: bool,
 ) -> Result<Option<Evidence>> {
     if asked.code.anonymous.is_none() || asked.question.subject.set.contains_key(EACH) {
         return Ok(None);
@@ -531,6 +537,9 @@ fn late_requests(
     let mut question = for_random_runs(asked)?.question.set(EACH, "100");
     question.subject.require = proved.map(|(required, _)| required.name.into()).collect();
     question.subject.require.retain(|name| !is_no_panic(name));
+    if has_head_start {
+        question.script.push(Event::Timeout { process: 0, number: 1, ticks: 1 });
+    }
 
     let Some(busy) = asked.try_with(question) else { return Ok(None) };
     scheduler.attempt("real runs", &busy, Engine::Calm, Some(LONE_WORK)).map(Some)

@@ -50,7 +50,7 @@ pub use self::json::runs_json;
 pub use self::summary::{Line, Topic};
 pub use crate::assumed::{Assumed, Unbounded};
 pub use crate::evidence::Condition;
-use crate::evidence::{Evidence, Explored, Stop};
+use crate::evidence::{Evidence, Explored, Finding, Stop};
 use crate::experiment::{Ambiguity, Experiment, ImpossibleOperand, Required};
 pub use crate::note::{Note, Survival, Weight};
 pub use crate::phrase::abridged;
@@ -313,7 +313,7 @@ impl Report {
     }
 
     /// Adds the notes on the `proofs` that are theorems for all sizes, once the extent is known.
-    pub(crate) fn note_theorem(&mut self, proofs: &[Proof<'_>]) {
+    pub(crate) fn note_theorem(&mut self, proofs: &[Proof<'_>], evidence: &[Evidence]) {
         if self.shown.is_some() {
             return;
         }
@@ -322,6 +322,21 @@ impl Report {
         let mut theorems = proofs.iter().filter(is_theorem);
         if theorems.clone().any(|proof| proof.is_conditional()) {
             self.notes.push(Note::TurnsOfAllSizes);
+        }
+
+        // The first line would else say that there is no proof, and not why.
+        let open = self.names(Outcome::Inconclusive);
+        let is_withdrawn = |found: &&Evidence| {
+            open.iter().any(|name| matches!(found.finding(name), Some(Finding::Vacuous)))
+        };
+        if let Some(theorem) = evidence.iter().filter(is_withdrawn).find_map(Evidence::theorem) {
+            self.notes.push(Note::UnexercisedTheorem(theorem.sizes));
+            return;
+        }
+
+        // After a theorem that was asked for has failed, the lines above say what is left of it.
+        if self.asked.sizes.is_some() && self.outcome == Outcome::Inconclusive {
+            return;
         }
 
         // The first line names the sizes only if every proof covers them.

@@ -8,8 +8,8 @@ pub(super) enum Alarm {
     Fails(String),
     /// A process may decide although no set of voters has reached a threshold in a ballot.
     DecidesWithoutQuorum,
-    /// A quorum that this message completes may have been counted in another ballot or phase.
-    MixedQuorum(MessageId),
+    /// A quorum that the first message completes may have a member that has sent only the second.
+    MixedQuorum(MessageId, MessageId),
     /// The highest entry of a dict is taken although the dict is not known to be a quorum.
     UncountedMaximum,
     /// After a quorum of this threshold, these two values may both be decided or chosen.

@@ -7,6 +7,7 @@ use std::rc::Rc;
 
 use quorate_threshold::voting::machine::{Datum, Effects, Event, Party, VariableKind, Writes};
 use rustc_hash::FxHashMap;
+use smallvec::smallvec;
 
 use super::Few;
 use super::certificate::DATUM_BALLOTS_MAX;
@@ -128,7 +129,7 @@ impl<'a, 'm> Lists<'a, 'm> {
         for part in 0..self.parts.len() {
             let contents =
                 self.parts[part].iter().map(|variable| self.initial[*variable]).collect();
-            let state = self.add_state(State { part, flags: Flags::default(), contents })?;
+            let state = self.add_state(&State { part, flags: Flags::default(), contents })?;
             assert_eq!(state, part, "the first states are in the order of their parts");
         }
 
@@ -233,21 +234,29 @@ impl<'a, 'm> Lists<'a, 'm> {
 
         let batch = self.batch(&before, stimulus)?;
         self.effort.spend(1 + batch.rules.len() as u64 / 4)?;
-        let mut edges = Vec::new();
+        let mut edges = Vec::with_capacity(batch.rules.len());
+        let mut after = before.clone();
         for &rule in &batch.rules {
-            for after in self.targets(&before, &self.rules[rule]) {
-                let is_same = after == self.states[source];
-                let target = if is_same { source } else { self.add_state(after)? };
-                edges.push(Edge { rule, target });
+            after.flags = before.flags;
+            after.contents.copy_from_slice(&before.contents);
+            self.apply(&self.rules[rule], &mut after);
+            let target =
+                if after == self.states[source] { source } else { self.add_state(&after)? };
+            edges.push(Edge { rule, target });
+
+            // A crash may cut short the step of an input, even after its handler, because that step
+            // also handles the messages to the process itself. The input is then given again.
+            if self.rules[rule].ending == Ending::Crash && before.flags.has_input {
+                after.flags.has_input = true;
+                edges.push(Edge { rule, target: self.add_state(&after)? });
             }
         }
         self.expansions[source].insert(stimulus, (batch, edges));
         Ok(())
     }
 
-    /// Returns the states after a rule.
-    fn targets(&self, before: &State, rule: &Rule) -> Vec<State> {
-        let mut after = before.clone();
+    /// Turns a state into the one after a rule. After a crash, that has had no input.
+    fn apply(&self, rule: &Rule, after: &mut State) {
         for &(index, content) in &rule.writes {
             after.contents[index] = content;
         }
@@ -258,7 +267,7 @@ impl<'a, 'm> Lists<'a, 'm> {
             after.flags.has_decided |= !rule.decisions.is_empty();
         }
         if rule.ending != Ending::Crash {
-            return vec![after];
+            return;
         }
 
         for (&variable, content) in self.parts[after.part].iter().zip(&mut after.contents) {
@@ -266,26 +275,18 @@ impl<'a, 'm> Lists<'a, 'm> {
                 *content = self.initial[variable];
             }
         }
-
-        // A crash may cut short the step of an input, even after its handler, because that step
-        // also handles the messages to the process itself. The input is then given again.
-        let mut targets = vec![State { flags: Flags::default(), ..after.clone() }];
-        if before.flags.has_input {
-            targets.push(State { flags: Flags { has_input: true, ..Flags::default() }, ..after });
-        }
-        targets
+        after.flags = Flags::default();
     }
 
-    fn add_state(&mut self, state: State) -> Result<StateId> {
-        let id = self.states.number(state);
-        if id < self.expansions.len() {
+    fn add_state(&mut self, state: &State) -> Result<StateId> {
+        if let Some(id) = self.states.known_number(state) {
             return Ok(id);
         }
+        let id = self.states.number(state.clone());
         self.expansions.push(BTreeMap::new());
         self.effort.spend(2)?;
 
         // The steps of other parts read no volatile variable of a process that is down.
-        let state = &self.states[id];
         for (&variable, &content) in self.parts[state.part].iter().zip(&state.contents) {
             let declared = &self.division.variables[variable];
             if !state.flags.is_up && !declared.kind.survives_crash() {
@@ -378,9 +379,7 @@ impl<'a, 'm> Lists<'a, 'm> {
         let mut rules = BTreeSet::new();
         for (execution, outcome) in outcomes {
             self.effort.spend(1)?;
-            for rule in self.rules_of(state.part, stimulus, &own, &execution, outcome)? {
-                rules.insert(self.rules.number(rule));
-            }
+            rules.extend(self.rules_of(state.part, stimulus, &own, &execution, outcome)?);
         }
         Ok((Batch { rules: rules.into_iter().collect(), sources }, read))
     }
@@ -393,19 +392,20 @@ impl<'a, 'm> Lists<'a, 'm> {
         own: &[OwnVariable],
         execution: &Execution,
         outcome: Outcome,
-    ) -> Result<Vec<Rule>> {
+    ) -> Result<Few<RuleId>> {
         // Each boot is an instance of a rule in every part, so one part can have its effects.
         let has_effects = stimulus != Stimulus::Boot || part == MAIN;
         let mut rule = blank_rule(stimulus, execution, has_effects);
         let effects = match outcome {
             _ if stimulus == Stimulus::Crash => {
-                return Ok(vec![Rule { ending: Ending::Crash, ..rule }]);
+                return Ok(smallvec![self.rules.number(Rule { ending: Ending::Crash, ..rule })]);
             }
             Ok(effects) => effects,
             Err(text) if has_effects => {
-                return Ok(vec![Rule { ending: Ending::Failure(text), ..rule }]);
+                let failure = Rule { ending: Ending::Failure(text), ..rule };
+                return Ok(smallvec![self.rules.number(failure)]);
             }
-            Err(_) => return Ok(Vec::new()),
+            Err(_) => return Ok(Few::new()),
         };
 
         // A step that is cut short may have had its outputs.
@@ -434,30 +434,24 @@ impl<'a, 'm> Lists<'a, 'm> {
                 effects.logs.iter().any(|log| !has_first_k(execution.chain(*log)));
         }
 
-        let mut rules = Vec::new();
-        for stored in effects.partial_writes.iter().filter(|_| self.has_restarts) {
-            rules.push((Ending::Crash, stored));
+        let mut all = Few::new();
+        let partial_writes = if self.has_restarts { &effects.partial_writes[..] } else { &[] };
+        for stored in partial_writes {
+            // Nothing is applied before all records are stored. A leader that counts its own copy
+            // in this step would else seem to have counted one that it has lost.
+            let mut torn = Rule { ending: Ending::Crash, ..rule.clone() };
+            torn.log_effects.committed.clear();
+            torn.log_effects.decisive.clear();
+            torn.log_effects.commits_early = false;
+            self.add_writes(&mut torn, own, execution, stored)?;
+            all.push(self.rules.number(torn));
         }
-        rules.push((Ending::Complete, &effects.writes));
 
-        let mut all = Vec::new();
-        for (ending, writes) in rules {
-            let mut rule = Rule { ending, ..rule.clone() };
-            if rule.ending == Ending::Crash {
-                // Nothing is applied before all records are stored. A leader that counts its own
-                // copy in this step would else seem to have counted one that it has lost.
-                rule.log_effects.committed.clear();
-                rule.log_effects.decisive.clear();
-                rule.log_effects.commits_early = false;
-            }
-            self.add_writes(&mut rule, own, execution, writes)?;
-            if rule.ending == Ending::Complete && has_effects {
-                for (audience, message) in &effects.sends {
-                    rule.sends.push((*audience, self.add_message(message, execution)?));
-                }
-            }
-            all.push(rule);
+        self.add_writes(&mut rule, own, execution, &effects.writes)?;
+        for (audience, message) in effects.sends.iter().filter(|_| has_effects) {
+            rule.sends.push((*audience, self.add_message(message, execution)?));
         }
+        all.push(self.rules.number(rule));
         Ok(all)
     }
 

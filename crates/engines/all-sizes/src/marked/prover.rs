@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use quorate_threshold::Group;
 use quorate_threshold::ThresholdFact;
-use quorate_threshold::theorem::Theorem;
+use quorate_threshold::theorem::{Sizes, Theorem};
 use quorate_threshold::voting::machine::{Claim, Machine, OwnRequirement};
 use rustc_hash::FxHashMap;
 
@@ -171,6 +171,22 @@ impl<'a> Prover<'a> {
         Ok(proof)
     }
 
+    /// Proves what it can of a theorem about some of the sizes, with the rules that are known.
+    ///
+    /// # Errors
+    /// If it is told to stop.
+    ///
+    /// # Panics
+    /// Unless [`Prover::prove`] has had a result.
+    pub fn prove_within(
+        &mut self,
+        sizes: Sizes,
+        values: &[String],
+    ) -> std::result::Result<Proof, Obstacle> {
+        let rules = self.rules.clone().expect("the theorem for all of its sizes comes first");
+        Ok(self.proof(&rules, sizes, values)?)
+    }
+
     /// Returns the requirements that are not proved for one group of the theorem's sizes. Those are
     /// all, unless [`Prover::prove`] has had a result.
     ///
@@ -190,7 +206,11 @@ impl<'a> Prover<'a> {
     fn attempt(&mut self, is_whole: bool, values: &[String]) -> Result<(Rules, Proof)> {
         let Theorem { sizes, has_restarts, .. } = self.theorem;
         let rules = lists::rules(&mut self.handlers, &self.effort, has_restarts, is_whole)?;
+        let proof = self.proof(&rules, sizes, values)?;
+        Ok((rules, proof))
+    }
 
+    fn proof(&mut self, rules: &Rules, sizes: Sizes, values: &[String]) -> Result<Proof> {
         let mut proved_facts = Vec::new();
         let mut holds = |fact: ThresholdFact| {
             let Some(certificate) = arithmetic::prove(&fact, sizes) else { return false };
@@ -201,16 +221,16 @@ impl<'a> Prover<'a> {
             holds(ThresholdFact::IsPositive(threshold.clone()));
         }
         let facts = Facts::new(&rules.thresholds, holds);
-        let Outcome { agreement, alarms } = self.outcome(&rules, &facts)?;
+        let Outcome { agreement, alarms } = self.outcome(rules, &facts)?;
 
-        let mut theorem = self.theorem.clone();
+        let mut theorem = Theorem { sizes, ..self.theorem.clone() };
         theorem.requirements.retain(|name| alarms.iter().all(|(unproved, _)| unproved != name));
         let is_proved = |name: &str| theorem.requirements.iter().any(|proved| proved == name);
         let has_proved = |claim| {
             self.own_requirements.iter().any(|own| own.claim == claim && is_proved(&own.name))
         };
 
-        let mut writer = Writer::new(self.handlers.machine, &rules, values);
+        let mut writer = Writer::new(self.handlers.machine, rules, values);
         let mut sentences = Vec::new();
         if let Some((case, world)) = &agreement.example
             && (AGREEMENT.into_iter().any(is_proved) || has_proved(Claim::Agreement))
@@ -250,7 +270,7 @@ impl<'a> Prover<'a> {
 
         let certificate = Certificate { theorem, parts, messages, decisive, facts: proved_facts };
         let states = rules.states.len();
-        Ok((rules, Proof { certificate, unproved, sentences, states }))
+        Ok(Proof { certificate, unproved, sentences, states })
     }
 
     fn outcome(&self, rules: &Rules, facts: &Facts) -> Result<Outcome> {
@@ -274,7 +294,7 @@ impl<'a> Prover<'a> {
             } else if let Some((index, own)) = own {
                 match own.claim {
                     Claim::Agreement => agreement.alarm.clone(),
-                    Claim::OneLeader => safety::prove_one_leader(&worlds, index)?,
+                    Claim::OneLeader => safety::prove_one_leader(&worlds, None, index)?,
                     Claim::UniqueEntries | Claim::CompleteLeaders => {
                         unreachable!("only a machine with a log makes these claims")
                     }
@@ -318,7 +338,9 @@ impl<'a> Prover<'a> {
         for name in &self.theorem.requirements {
             let alarm = match claim_of(name) {
                 _ if of_entries.is_some() => of_entries.clone(),
-                Some((index, Claim::OneLeader)) => safety::prove_one_leader(worlds, index)?,
+                Some((index, Claim::OneLeader)) => {
+                    safety::prove_one_leader(worlds, Some(&open), index)?
+                }
                 Some((_, Claim::CompleteLeaders)) => commitment.of_leaders.clone(),
                 Some((_, Claim::Agreement)) => unreachable!("with a log, no value is decided"),
                 None if name == LOG_AGREEMENT => commitment.of_agreement.clone(),

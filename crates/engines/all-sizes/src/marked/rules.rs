@@ -248,12 +248,16 @@ impl<T> Default for Numbered<T> {
 impl<T: Clone + Eq + Hash> Numbered<T> {
     /// Returns the number of an item, which is added if it is new.
     pub(super) fn number(&mut self, item: T) -> usize {
-        if let Some(number) = self.numbers.get(&item) {
-            return *number;
+        if let Some(number) = self.known_number(&item) {
+            return number;
         }
         self.numbers.insert(item.clone(), self.all.len());
         self.all.push(item);
         self.all.len() - 1
+    }
+
+    pub(super) fn known_number(&self, item: &T) -> Option<usize> {
+        self.numbers.get(item).copied()
     }
 
     pub(super) fn len(&self) -> usize {

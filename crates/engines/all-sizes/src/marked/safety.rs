@@ -106,7 +106,12 @@ fn mixed_quorum(rules: &Rules, deeds: &Deeds, decisive: &[Decisive]) -> Option<A
 
     let (votes, others): (Vec<_>, Vec<_>) =
         deliveries.iter().map(|(message, _)| *message).partition(is_vote);
-    votes.first().filter(|_| !others.is_empty()).map(|vote| Alarm::MixedQuorum(*vote))
+
+    // Another kind of message tells the reader more than the same kind in another ballot.
+    let pattern_of = |message: &usize| rules.messages[*message].pattern;
+    let vote = votes.first()?;
+    let other = others.iter().min_by_key(|other| pattern_of(other) == pattern_of(vote))?;
+    Some(Alarm::MixedQuorum(*vote, *other))
 }
 
 /// Returns the alarm for a world in which a dict that may be no quorum gives its highest entry.
@@ -251,8 +256,13 @@ pub(super) fn prove_validity(worlds: &Worlds<'_>) -> Result<Option<Alarm>> {
     Ok(None)
 }
 
-/// Proves that no two processes ever lead in the same term.
-pub(super) fn prove_one_leader(worlds: &Worlds<'_>, leadership: u8) -> Result<Option<Alarm>> {
+/// Proves that no two processes ever lead in the same term. The caller may have the open world of
+/// all runs, in which any process may draw c.
+pub(super) fn prove_one_leader<'a>(
+    worlds: &'a Worlds<'a>,
+    known: Option<&OpenWorld<'a>>,
+    leadership: u8,
+) -> Result<Option<Alarm>> {
     let rules = worlds.rules;
     let early = early_world(worlds, |_| false)?;
     if early.rules(rules).any(|rule| rule.leads.contains(&(leadership, None))) {
@@ -273,7 +283,10 @@ pub(super) fn prove_one_leader(worlds: &Worlds<'_>, leadership: u8) -> Result<Op
     if rules.has_leaders {
         return Ok(Some(Alarm::HasLeaders));
     }
-    let open = OpenWorld::new(worlds, Runs { drawer: Drawer::Anybody, lack })?;
+    let open = match known {
+        Some(open) => open,
+        None => &OpenWorld::new(worlds, Runs { drawer: Drawer::Anybody, lack })?,
+    };
     let duty_of_owner = open.duty(Deeds::Leading(leadership));
     let quorum = duty_of_owner.as_ref().and_then(|duty| open.quorum_before(duty));
     let alarm = Alarm::TwoLeaders(quorum.as_ref().map(|quorum| quorum.threshold));

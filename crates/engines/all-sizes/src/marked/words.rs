@@ -115,8 +115,12 @@ impl<'a> Writer<'a> {
 
     /// Returns the end of a clause about a conflict after a quorum.
     fn intersection(&self, threshold: ThresholdId, facts: &Facts) -> String {
+        self.disjoint_quorums(threshold, self.used_threshold(|id| !facts.intersect(threshold, id)))
+    }
+
+    fn disjoint_quorums(&self, threshold: ThresholdId, other: Option<ThresholdId>) -> String {
         let thresholds = &self.rules.thresholds;
-        match self.used_threshold(|id| !facts.intersect(threshold, id)) {
+        match other {
             Some(id) => format!(
                 "and quorums of {} and of {} processes need not share one",
                 thresholds[threshold], thresholds[id]
@@ -126,6 +130,29 @@ impl<'a> Writer<'a> {
                 a message does no harm"
                 .into(),
         }
+    }
+
+    /// Does what [`Self::intersection`] does, for a quorum that only those of later leaders must
+    /// meet. Two of its own kind may be disjoint, as in Flexible Paxos.
+    fn intersection_with_later(&self, threshold: ThresholdId, facts: &Facts) -> String {
+        let meets_one = self.used_threshold(|id| facts.intersect(threshold, id)).is_some();
+        let is_disjoint = |id| !facts.intersect(threshold, id) && (id != threshold || !meets_one);
+        self.disjoint_quorums(threshold, self.used_threshold(is_disjoint))
+    }
+
+    fn mixed_quorum(&mut self, vote: MessageId, other: MessageId) -> String {
+        let (vote, other) = (self.form_of(vote), self.form_of(other));
+        let start = format!(
+            "the voters that `{vote}` makes a quorum may have been counted in another ballot or \
+             phase"
+        );
+        if vote == other {
+            return format!("{start}; use an empty set for each ballot and phase");
+        }
+        format!(
+            "{start}, or for `{other}`; use an empty set for each ballot and phase, and add no \
+             sender of `{other}` to this one"
+        )
     }
 
     fn incomplete_leader(
@@ -159,16 +186,12 @@ impl<'a> Writer<'a> {
                 ballot has reached a threshold; the proof needs ballots from ballot_above or \
                 epoch_above"
                 .into(),
-            Alarm::MixedQuorum(message) => format!(
-                "the voters that `{}` makes a quorum may have been counted in another ballot or \
-                 phase; use an empty set for each ballot and phase",
-                self.form_of(message)
-            ),
+            Alarm::MixedQuorum(vote, other) => self.mixed_quorum(vote, other),
             Alarm::TwoValues(threshold, [first, second]) => format!(
                 "both {} and {} may be chosen, {}",
                 self.value(first),
                 self.value(second),
-                self.intersection(threshold, facts)
+                self.intersection_with_later(threshold, facts)
             ),
             Alarm::UncountedMaximum => {
                 "a handler takes the max of a dict by sender that may be no \

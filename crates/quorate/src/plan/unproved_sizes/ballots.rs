@@ -1,18 +1,16 @@
 //! Looks for a run at the sizes for which the proof of a protocol with ballots has failed.
 
-use std::ops::ControlFlow;
 use std::time::Duration;
 
 use quorate_kernel::Group;
 use quorate_kernel::any::is_no_panic;
 
 use super::{Asker, OneSize, Smallest};
-use crate::all_sizes::ballots::{has_log, have_all_inputs, visit_unproved};
+use crate::all_sizes::ballots::{has_log, have_all_inputs};
 use crate::engine::TERMINATION;
 use crate::error::Result;
 use crate::evidence::Evidence;
 use crate::plan::bounds::EACH;
-use crate::plan::theorem::work_of_prover;
 use crate::question::{Max, Method, Question};
 
 /// The largest group for which the proof for all ballots of one size is worth trying.
@@ -33,36 +31,30 @@ const DUEL_TIME: Duration = Duration::from_secs(60);
 
 /// Checks the sizes without a proof, from the smallest on, until one has a counterexample.
 pub(super) fn examine(mut asker: Asker<'_>, theorem: &mut Evidence) -> Result<()> {
-    let asked = asker.asked;
-    let summary = theorem.theorem().expect("a theorem has a summary");
     if theorem.unproved().is_empty() {
         return Ok(());
     }
 
-    let mut smallest = Smallest::default();
+    let unproved = std::mem::take(&mut theorem.unproved_sizes);
+    let mut smallest = Smallest { proved: unproved.proved, ..Smallest::default() };
     let mut checks = 0;
-    let mut result = Ok(());
-    let mut visit = |group: Group, unproved: &[String]| {
+    for (group, names) in unproved.smallest {
         if asker.is_spent(checks, CHECKS_MAX) {
-            return ControlFlow::Break(());
+            break;
         }
         checks += usize::from(group.n > 2);
 
-        match check_group(&mut asker, group, unproved) {
-            Ok(found) if found.is_proved => return ControlFlow::Continue(()),
-            Ok(found) if found.violations.is_empty() => {
-                smallest.open.push(group);
-                return ControlFlow::Continue(());
-            }
-            Ok(found) => smallest.violations = found.violations,
-            Err(error) => result = Err(error),
+        let found = check_group(&mut asker, group, &names)?;
+        if !found.violations.is_empty() {
+            smallest.violations = found.violations;
+            break;
         }
-        ControlFlow::Break(())
-    };
-    let proved = visit_unproved(asked, summary.sizes, work_of_prover(asked), &mut visit)?;
-    result?;
+        if !found.is_proved {
+            smallest.open.push(group);
+        }
+    }
 
-    Smallest { proved, ..smallest }.add_to(theorem);
+    smallest.add_to(theorem);
     Ok(())
 }
 

@@ -135,6 +135,7 @@ impl Smallest {
             theorem.stopped = theorem.experiment.is_time_up().then_some(Stop::TIME);
         } else {
             // A counterexample says more than the prover's reasons.
+            summary.lemmas.retain(|_| !summary.is_of_ballots);
             theorem.notes.retain(|note| {
                 !matches!(note, Note::NoProofOfSizes { .. } | Note::VerifiedRules { .. })
             });

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashSet;
 
 use super::closure::{Assumptions, explore};
-use super::open_world::{OpenWorld, Reaching, moves, unmarked};
+use super::open_world::{AllRuns, OpenWorld, Reaching, moves, unmarked};
 use super::rules::{Arrow, Ending, Move, Rules};
 use super::voters::Use;
 use crate::marked::log_classes::{Chain, Length};
@@ -14,10 +14,11 @@ use crate::marked::log_classes::{Chain, Length};
 /// Checks that no handler fails, and with `forbids_disagreement` also the agreement of the logs.
 /// Leader completeness rests on that.
 pub(super) fn check(
-    rules: &Rules,
+    all_runs: &AllRuns<'_>,
     forbids_disagreement: bool,
     has_complete_leaders: bool,
 ) -> Result<(), String> {
+    let rules = all_runs.rules;
     if rules.moves.items.iter().any(|step| step.ending == Ending::Failure) {
         return Err("a handler can fail".into());
     }
@@ -26,9 +27,9 @@ pub(super) fn check(
         return Err("the owner is the leader of c, and need not be the one with L".into());
     }
 
-    let open = OpenWorld::new(rules, unmarked(false, &|_, _| false));
-    check_entries(&open)?;
-    if forbids_disagreement { check_agreement(&open, has_complete_leaders) } else { Ok(()) }
+    let open = all_runs.open_world();
+    check_entries(open)?;
+    if forbids_disagreement { check_agreement(open, has_complete_leaders) } else { Ok(()) }
 }
 
 /// Lemma 6. Checks that a term and an index name at most one entry.

@@ -27,6 +27,7 @@ use quorate_threshold::voting::machine::{Claim, Machine};
 
 #[cfg(test)]
 pub(super) use self::chains::RELATIONS;
+use self::open_world::AllRuns;
 use super::certificate::{
     AGREEMENT, Certificate, LOG_AGREEMENT, NO_FAILURE, ONE_VALUE_CHOSEN, TERMINATION, VALIDITY,
 };
@@ -76,17 +77,20 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     let facts = checked_facts(certificate)?;
     let mut rules = lists::build(certificate, machine, facts)?;
     let rule_count = rules.arrows.iter().map(Vec::len).sum();
-
-    // No rule follows a failure, so any requirement would hold vacuously after one.
     if has_log {
         merging::merge_arrows(&mut rules);
-        logs::check(&rules, claims(&[LOG_AGREEMENT]), has_complete_leaders)?;
+    }
+
+    // No rule follows a failure, so any requirement would hold vacuously after one.
+    let all_runs = AllRuns::new(&rules);
+    if has_log {
+        logs::check(&all_runs, claims(&[LOG_AGREEMENT]), has_complete_leaders)?;
     } else {
         safety::check_decisions(&rules, &certificate.decisive, claims(&AGREEMENT))?;
     }
 
     for leadership in leaderships {
-        safety::check_one_leader(&rules, leadership)?;
+        safety::check_one_leader(&all_runs, leadership)?;
     }
     if claims(&VALIDITY) {
         safety::check_validity(&rules)?;

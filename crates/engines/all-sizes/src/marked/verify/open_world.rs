@@ -1,5 +1,6 @@
 //! The closure without marked quorums, and the duties that lemmas 2, 3 and 8 find in it.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
 use quorate_threshold::Threshold;
@@ -26,6 +27,22 @@ pub(super) fn moves<'r>(rules: &'r Rules, assumed: Assumptions<'_>) -> Vec<&'r M
     let mut can_happen = vec![false; rules.moves.items.len()];
     explore(rules, assumed, |action, _| can_happen[action.arrow.step] = true);
     rules.moves.items.iter().zip(can_happen).filter_map(|(step, can)| can.then_some(step)).collect()
+}
+
+/// All runs, in which any process may draw c. Several requirements need their open world.
+pub(super) struct AllRuns<'a> {
+    pub(super) rules: &'a Rules,
+    open_world: OnceCell<OpenWorld<'a>>,
+}
+
+impl<'a> AllRuns<'a> {
+    pub(super) fn new(rules: &'a Rules) -> Self {
+        Self { rules, open_world: OnceCell::new() }
+    }
+
+    pub(super) fn open_world(&self) -> &OpenWorld<'a> {
+        self.open_world.get_or_init(|| OpenWorld::new(self.rules, unmarked(false, &|_, _| false)))
+    }
 }
 
 /// The closure without marked quorums.

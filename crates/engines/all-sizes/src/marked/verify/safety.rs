@@ -7,7 +7,7 @@ use quorate_threshold::Threshold;
 use rustc_hash::FxHashSet;
 
 use super::closure::{Action, Assumptions, Marked, explore};
-use super::open_world::{OpenWorld, Reaching, moves, unmarked};
+use super::open_world::{AllRuns, OpenWorld, Reaching, moves, unmarked};
 use super::rules::{Ending, Move, Rules, Trigger};
 use super::voters::Use;
 
@@ -129,7 +129,8 @@ pub(super) fn check_one_value_chosen(rules: &Rules) -> Result<(), String> {
 }
 
 /// Checks that no two processes lead in one term.
-pub(super) fn check_one_leader(rules: &Rules, leadership: u8) -> Result<(), String> {
+pub(super) fn check_one_leader(all_runs: &AllRuns<'_>, leadership: u8) -> Result<(), String> {
+    let rules = all_runs.rules;
     if early_moves(rules, |_| false).iter().any(|step| step.leads.contains(&(None, leadership))) {
         return Err("a process can lead in the default ballot".into());
     }
@@ -149,7 +150,7 @@ pub(super) fn check_one_leader(rules: &Rules, leadership: u8) -> Result<(), Stri
         return Err("the owner is the leader of c, and need not be one of two that lead".into());
     }
 
-    let open = OpenWorld::new(rules, unmarked(false, &|_, _| false));
+    let open = all_runs.open_world();
     let duty = open.duty(open.doing(leads));
     let quorum = duty.as_ref().and_then(|duty| open.last_quorum(duty));
     let quorums = [quorum.as_ref(), None];
