@@ -538,7 +538,7 @@ fn late_requests(
     question.subject.require = proved.map(|(required, _)| required.name.into()).collect();
     question.subject.require.retain(|name| !is_no_panic(name));
     if has_head_start {
-        question.script.push(Event::Timeout { process: 0, number: 1, ticks: 1 });
+        question.script.push(Event::Timeout { process: 0, number: 0, ticks: 1 });
     }
 
     let Some(busy) = asked.try_with(question) else { return Ok(None) };

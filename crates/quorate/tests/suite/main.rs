@@ -18,6 +18,7 @@ mod common_coin_liveness_attack;
 mod conditions;
 mod global_state_invariants;
 mod library_api;
+mod marks_beside_runs;
 mod own_problems;
 mod plan;
 mod raft_for_all_sizes;
