@@ -93,6 +93,17 @@ pub struct Proof {
     pub states: usize,
 }
 
+impl Proof {
+    /// Returns the better of this proof and one with undivided processes. The lists of parts are
+    /// far shorter, so they stay if they prove the same. The other alarms are less often false.
+    fn refined(self, whole: Self) -> Self {
+        if whole.certificate.theorem == self.certificate.theorem {
+            return Self { unproved: whole.unproved, ..self };
+        }
+        if whole.unproved.len() <= self.unproved.len() { whole } else { self }
+    }
+}
+
 /// The alarms for some rules and some facts about thresholds.
 struct Outcome {
     agreement: Agreement,
@@ -105,9 +116,9 @@ pub struct Prover<'a> {
     effort: Effort<'a>,
     theorem: Theorem,
     own_requirements: Vec<OwnRequirement>,
-    /// The rules with which the fewest requirements were left unproved.
-    rules: Option<Rc<Rules>>,
-    /// The requirements that those rules leave unproved at a single size, by its facts.
+    /// The rules of the parts, and then those of the whole process if they prove no less.
+    rules: Vec<Rc<Rules>>,
+    /// The requirements that the last of those leave unproved at a single size, by its facts.
     unproved: FxHashMap<Facts, Vec<String>>,
 }
 
@@ -141,7 +152,7 @@ impl<'a> Prover<'a> {
             handlers: Handlers::new(machine, call_cost, theorem.sizes),
             effort: Effort::new(must_stop),
             theorem,
-            rules: None,
+            rules: Vec::new(),
             unproved: FxHashMap::default(),
         }
     }
@@ -152,23 +163,30 @@ impl<'a> Prover<'a> {
     /// # Errors
     /// If it is told to stop, or the handlers are not anonymous or keep too much.
     pub fn prove(&mut self, values: &[String]) -> std::result::Result<Proof, Obstacle> {
-        let (mut rules, mut proof) = self.attempt(self.handlers.machine.has_log(), values)?;
-
-        // What a part reads of another is not related to its own state, which can cause an alarm.
-        if !proof.unproved.is_empty() && reads_other_parts(&rules) {
-            self.effort.limit.set(self.effort.done.get() + WHOLE_WORK);
-            let whole = self.attempt(true, values);
-            self.effort.limit.set(u64::MAX);
-
-            if let Ok(whole) = whole
-                && whole.1.unproved.len() <= proof.unproved.len()
-            {
-                (rules, proof) = whole;
-            }
+        let (rules, proof) = self.attempt(self.handlers.machine.has_log(), values)?;
+        let may_need_whole = !proof.unproved.is_empty() && self.may_need_whole(&rules)?;
+        self.rules = vec![Rc::new(rules)];
+        if !may_need_whole {
+            return Ok(proof);
         }
 
-        self.rules = Some(Rc::new(rules));
-        Ok(proof)
+        self.effort.limit.set(self.effort.done.get() + WHOLE_WORK);
+        let whole = self.attempt(true, values);
+        self.effort.limit.set(u64::MAX);
+        match whole {
+            Ok((rules, whole)) if whole.unproved.len() <= proof.unproved.len() => {
+                self.rules.push(Rc::new(rules));
+                Ok(proof.refined(whole))
+            }
+            _ => Ok(proof),
+        }
+    }
+
+    /// Returns true if the division into parts may have caused an alarm, since what a part reads of
+    /// another is not related to its own state. It has not if better thresholds would give a proof.
+    fn may_need_whole(&self, rules: &Rules) -> Result<bool> {
+        let all_facts = Facts::new(&rules.thresholds, |_| true);
+        Ok(reads_other_parts(rules) && !self.outcome(rules, &all_facts)?.alarms.is_empty())
     }
 
     /// Proves what it can of a theorem about some of the sizes, with the rules that are known.
@@ -183,8 +201,13 @@ impl<'a> Prover<'a> {
         sizes: Sizes,
         values: &[String],
     ) -> std::result::Result<Proof, Obstacle> {
-        let rules = self.rules.clone().expect("the theorem for all of its sizes comes first");
-        Ok(self.proof(&rules, sizes, values)?)
+        let all = self.rules.clone();
+        let first = all.first().expect("the theorem for all of its sizes comes first");
+        let proof = self.proof(first, sizes, values)?;
+        match all.get(1).filter(|_| !proof.unproved.is_empty()) {
+            Some(whole) => Ok(proof.refined(self.proof(whole, sizes, values)?)),
+            None => Ok(proof),
+        }
     }
 
     /// Returns the requirements that are not proved for one group of the theorem's sizes. Those are
@@ -193,7 +216,9 @@ impl<'a> Prover<'a> {
     /// # Errors
     /// If it is told to stop.
     pub fn unproved_in(&mut self, group: Group) -> std::result::Result<Vec<String>, Obstacle> {
-        let Some(rules) = self.rules.clone() else { return Ok(self.theorem.requirements.clone()) };
+        let Some(rules) = self.rules.last().cloned() else {
+            return Ok(self.theorem.requirements.clone());
+        };
 
         let facts = Facts::new(&rules.thresholds, |fact| arithmetic::holds_in(&fact, group));
         if !self.unproved.contains_key(&facts) {

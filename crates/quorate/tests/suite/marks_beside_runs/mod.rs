@@ -17,21 +17,24 @@ use quorate::kernel::Mutation;
 use quorate::prelude::*;
 use quorate::threshold::theorem::{FaultKind, Resilience, Sizes, Theorem};
 use quorate::threshold::voting::AnonymousCode;
+use quorate::threshold::voting::machine::Machine;
 use quorate_all_sizes::marked::{Obstacle, Proof, Prover};
 
 /// The work after which a proof is given up, in units of about a microsecond.
 const WORK_MAX: u64 = 10_000_000;
 
-/// Tries to prove some requirements for all n > 2f. The verifier is left out, so that it cannot
-/// hide a mistake of the prover.
-fn prove<H: VotingHandlers>(setup: &Setup, requirements: &[&str]) -> Result<Proof, Obstacle> {
+fn machine<H: VotingHandlers>(setup: &Setup) -> Box<dyn Machine> {
     let code = AnonymousCode::of::<Voting<H>>();
     let catch = |work: &mut dyn FnMut()| {
         work();
         Ok(())
     };
-    let mut machine = (code.machine)(setup, Mutation::None, catch).map_err(Obstacle::Refused)?;
+    (code.machine)(setup, Mutation::None, catch).expect("the settings are anonymous")
+}
 
+/// Tries to prove some requirements for all n > 2f. The verifier is left out, so that it cannot
+/// hide a mistake of the prover.
+fn prove<H: VotingHandlers>(setup: &Setup, requirements: &[&str]) -> Result<Proof, Obstacle> {
     let theorem = Theorem {
         requirements: requirements.iter().map(ToString::to_string).collect(),
         sizes: Sizes::within(Resilience { per_n: 1, per_f: 2, constant: 1 }),
@@ -39,7 +42,7 @@ fn prove<H: VotingHandlers>(setup: &Setup, requirements: &[&str]) -> Result<Proo
         has_restarts: H::describe().restarts,
         has_losses: true,
     };
-    Prover::new(&mut *machine, 1, theorem, &|work| work > WORK_MAX).prove(&[])
+    Prover::new(&mut *machine::<H>(setup), 1, theorem, &|work| work > WORK_MAX).prove(&[])
 }
 
 fn setup_with(settings: &[(&str, &str)]) -> Setup {

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use quorate::prelude::*;
+use quorate_all_sizes::marked;
 use quorate_seeds::{seeds, size};
 
 use super::episodes::{Judged, Run};
 use super::grammar::Program;
-use super::{coordinator, history, prove, raft, setup_with, slots};
+use super::{coordinator, history, machine, prove, raft, setup_with, slots};
 
 /// The runs against which each proof is tested.
 fn run_count() -> u64 {
@@ -71,6 +72,19 @@ where
 
     println!("{proved_count} of {} programs have a proof", programs.count());
     Ok(())
+}
+
+/// The program is correct unless a crash comes between the epoch and its history (condition F).
+#[test]
+fn the_prover_and_the_verifier_each_see_a_crash_between_two_records() {
+    let setup = setup_with(&[("mistake", "adopts in one record")]);
+    let proof = prove::<history::Server>(&setup, &["log-agreement"]);
+    let mut proof = proof.expect("the handlers are anonymous");
+    assert_eq!(proof.unproved.len(), 1);
+
+    proof.certificate.theorem.requirements = vec!["log-agreement".into()];
+    let objection = marked::verify(&proof.certificate, &mut *machine::<history::Server>(&setup));
+    assert!(objection.as_ref().is_err_and(|why| why.contains("two different")), "{objection:?}");
 }
 
 #[test]
