@@ -388,7 +388,8 @@ MARK_FAULTS = [
      "self.counting.push(Counting::Replicated(register, if ON { 0 } else { threshold }));"),
     ("only the first message of a union is sent", MARKED + "merging.rs",
      "causes.dedup();",
-     "causes.dedup(); if ON { causes.dedup_by_key(|cause| (cause.0, cause.1)); }"),
+     "causes.dedup(); if ON { causes.dedup_by_key(|cause| (cause.0, cause.1)); }",
+     "a_merged_edge"),
     ("a chain never leaves L", MARKED + "chains.rs",
      "Some(at) => at == before.length,",
      "Some(at) => at == before.length && !ON,"),
@@ -502,7 +503,8 @@ SUITES = {
                      [[str(cases), "--first", str(first)] for first, cases in SEEDS]),
     "ballots": Suite(BALLOT_FAULTS, ["model/kernel"], ["quorate/suite"],
                      [[test] for test in sorted({fault[4] for fault in BALLOT_FAULTS})], [0]),
-    "marks": Suite(MARK_FAULTS, ["engines/all-sizes"], ["quorate/suite"], [["the_prover_and_the_verifier"]], [0]),
+    "marks": Suite(MARK_FAULTS, ["engines/all-sizes"], ["all-sizes/quorate_all_sizes", "quorate/suite"],
+                   [["the_prover_and_the_verifier"]], [0]),
     "histories": Suite(HISTORY_FAULTS, ["judge/history"], ["history/reference"],
                        [["the_checker_agrees"], ["long_histories"], ["witnesses::"]]),
     "verdicts": Suite(VERDICT_FAULTS, ["quorate"], ["quorate/quorate", "quorate/suite", "quorate/differential"],
@@ -511,6 +513,7 @@ SUITES = {
                    [["simulated_faults_lose"], ["membership_changes_under"]], range(0, 1_000, 100)),
 }
 BUILDS = ["-p quorate-reference --bins", "-p quorate-history --test reference", "-p quorate --tests",
+          "-p quorate-all-sizes",
           "-p quorate-server --test suite"]
 COPY = Path(os.environ.get("CARGO_TARGET_DIR", "target")).absolute() / "planted"
 

@@ -163,10 +163,14 @@ impl Step<'_> {
             let end = self.handle(LogQuestion::AnyIndex)?;
             before = self.handle(LogQuestion::Prefix(before, end))?;
         }
+        let mut log = self.handle(LogQuestion::Append(before, term))?;
         if self.has("appends twice in a step") {
-            self.handle(LogQuestion::Append(before, term))?;
+            // It keeps the longer log, so no later step appends at this index.
+            let other = self.handle(LogQuestion::Append(before, term))?;
+            let length = self.handle(LogQuestion::Length(log))?;
+            let other_length = self.handle(LogQuestion::Length(other))?;
+            log = if self.is_below(length, other_length)? { other } else { log };
         }
-        let log = self.handle(LogQuestion::Append(before, term))?;
         self.set(LOG, "log", &[], &[log]);
 
         let length = self.handle(LogQuestion::Length(log))?;

@@ -1,6 +1,8 @@
 //! Handlers in Rust that keep a `Log` are proved for every n, every term and every log.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use quorate::Result;
 use quorate::kernel::engine::{self, HandlerEvent};
@@ -83,6 +85,23 @@ enum Rpc {
     Append(Entries),
     Stored(Index),
     Report(Votes),
+    Indices(BTreeSet<Descending>),
+}
+
+#[derive(Clone, Data)]
+#[data(except(Ord))]
+struct Descending(Index);
+
+impl Ord for Descending {
+    fn cmp(&self, other: &Self) -> Ordering {
+        other.0.cmp(&self.0)
+    }
+}
+
+impl PartialOrd for Descending {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -149,6 +168,17 @@ impl Server {
             "compares-in-loop" => cx.send_to_each_other(&Self::Follower, &me, |_, me, other, _| {
                 (other == *me).then_some((Epoch::default(), Rpc::Refusal))
             }),
+            "counts-calls" => {
+                cx.send_to_each_other(&Self::Follower, &Arc::new(0u8), |_, arc, _, _| {
+                    std::mem::forget(Arc::clone(arc));
+                    (Arc::strong_count(arc) > 4).then_some((Epoch::default(), Rpc::Refusal))
+                })
+            }
+            "sorts-downwards" => {
+                let indices = [index, index.next()].map(Descending).into();
+                cx.send_to_others((Epoch::default(), Rpc::Indices(indices)));
+            }
+            "chooses-timeout" => _ = cx.choose(150_000),
             "restores-log" => match cx.stable().backup.as_ref() {
                 Some(backup) => _ = cx.splice(&backup.after(Index::default())),
                 None => cx.persist(Record::Backup),
@@ -189,6 +219,7 @@ impl VotingHandlers for Server {
     }
 
     fn first_storage(_: Name, first: First) -> Option<Disk> {
+        assert_eq!(format!("{first:?}"), "First { .. }", "a proof must look like a run");
         Some(Disk { term: first.epoch(), has_voted: true, is_new: true, ..Disk::default() })
     }
 
@@ -260,7 +291,7 @@ impl VotingHandlers for Server {
                 }
             }
             Rpc::Stored(index) => self.count_copy(index, cx),
-            Rpc::Vote(..) | Rpc::Report(_) => {}
+            Rpc::Vote(..) | Rpc::Report(_) | Rpc::Indices(_) => {}
         }
     }
 }
@@ -351,6 +382,9 @@ fn what_a_proof_cannot_follow_is_refused() {
         ("copies-votes", "copies a set of votes"),
         ("sends-votes", "keep them in memory"),
         ("compares-in-loop", "depends on a comparison"),
+        ("counts-calls", "is made from an `Arc`"),
+        ("sorts-downwards", "an `Ord` of your own"),
+        ("chooses-timeout", "chooses among over 1000 options"),
         ("restores-log", "does not apply it"),
         ("wipes-log", "a record changes the log"),
         ("writes-entries", "without append or splice"),

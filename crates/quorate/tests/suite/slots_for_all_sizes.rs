@@ -42,6 +42,8 @@ enum Record {
     Promise(Ballot),
     Vote(Ballot, Index, Proposal),
     Chosen(Chosen),
+    /// Only one variant stores this.
+    Shared(Arc<u8>),
 }
 
 impl Stable for Disk {
@@ -52,6 +54,7 @@ impl Stable for Disk {
             Record::Promise(ballot) => self.promised = ballot,
             Record::Vote(ballot, slot, entry) => self.votes.insert(slot, ballot, entry),
             Record::Chosen(ref chosen) => self.chosen = chosen.clone(),
+            Record::Shared(_) => {}
         }
     }
 }
@@ -99,6 +102,14 @@ impl Server {
             "reads-recovery" => _ = <ReplicatedLog as VotingProblem<Disk>>::recovery(cx.stable()),
             "names-timer-by-data" => cx.set_timer_for(cx.me(), |_| Some(Proposal::default()), 1),
             "shares-a-message" => cx.broadcast((Ballot::default(), Rpc::Shared(Arc::new(0)))),
+            "shares-a-record" => {
+                // A real step still has its record here, so the proof must take this branch too.
+                let shared = Arc::new(0);
+                cx.persist(Record::Shared(Arc::clone(&shared)));
+                if Arc::strong_count(&shared) == 2 {
+                    cx.real_group();
+                }
+            }
             "names-a-leader" => _ = cx.leader_of(Epoch::default()),
             "needs-context" => cx.with_real_context(|_| {}),
             "changes-another-history" => {
@@ -402,6 +413,7 @@ fn what_a_proof_of_one_slot_cannot_follow_is_refused() {
         ("reads-recovery", "looks into a log"),
         ("names-timer-by-data", "the id of a timer"),
         ("shares-a-message", "has an `Arc`"),
+        ("shares-a-record", "needs n and f"),
         ("names-a-leader", "uses leader_of"),
         ("needs-context", "needs the real context"),
         ("changes-another-history", "another history than its own"),

@@ -21,6 +21,9 @@ use super::rules::{
 /// The most questions of one step. A loop over voters or choices has no such bound.
 const QUESTIONS_MAX: usize = 100;
 
+/// The most options of one choice. Each multiplies the executions of its step.
+const OPTIONS_MAX: u32 = 1_000;
+
 /// The most logs and indices that one step may see.
 const HANDLES_MAX: usize = 100;
 
@@ -336,6 +339,12 @@ impl Runner<'_, '_> {
                 vec![execution.answered(Answer::Number(place))]
             }
             Question::IsOwner(party) => Self::ownerships(&execution, party),
+            Question::Choice(options) if options > OPTIONS_MAX => {
+                return Err(Interruption::Refused(format!(
+                    "a step chooses among over {OPTIONS_MAX} options; for a random timeout, let \
+                     the timer choose, as in set_timer_with_backoff or set_timer_between"
+                )));
+            }
             Question::Choice(options) => {
                 self.effort.spend(options.into())?;
                 let choose =

@@ -64,3 +64,49 @@ fn result_of(rule: &Rule) -> Rule {
     }
     result
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::rules::Ending;
+    use super::*;
+
+    fn rule_on(message: MessageId, decision: u8) -> Rule {
+        Rule {
+            stimulus: Stimulus::Message(message),
+            ending: Ending::Complete,
+            writes: Few::new(),
+            foreign: Vec::new(),
+            is_owner: None,
+            is_sender_owner: None,
+            drawn: None,
+            highest: Ordering::Less,
+            counting: Few::new(),
+            kept: Few::new(),
+            keeps_voters: true,
+            sends: Vec::new(),
+            votes: Vec::new(),
+            leads: Vec::new(),
+            decisions: Few::from_slice(&[decision]),
+            log_effects: Default::default(),
+        }
+    }
+
+    #[test]
+    fn a_merged_edge_has_each_message_with_its_result_and_its_target() {
+        let edges = [(0, 0), (1, 0), (2, 0), (3, 1)].map(|(rule, target)| Edge { rule, target });
+        let mut rules = Rules {
+            rules: vec![rule_on(0, 0), rule_on(1, 1), rule_on(2, 0), rule_on(3, 0)],
+            edges: vec![edges.into()],
+            ..Rules::default()
+        };
+        merge_edges(&mut rules, &Effort::new(&|_| false)).expect("nothing stops it");
+
+        let mut merged = Vec::new();
+        for (rule, target) in rules.from(0) {
+            let Stimulus::AnyOf(union) = rule.stimulus else { panic!("{rule:?} is not merged") };
+            merged.push((&rules.unions[union][..], rule.decisions[0], target));
+        }
+        merged.sort_unstable();
+        assert_eq!(merged, [(&[0, 2][..], 0, 0), (&[1], 1, 0), (&[3], 0, 1)]);
+    }
+}

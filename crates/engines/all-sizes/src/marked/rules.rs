@@ -274,7 +274,7 @@ impl<T> Index<usize> for Numbered<T> {
 }
 
 /// The complete lists, with their rules.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Rules {
     pub(super) variables: Vec<Variable>,
     /// The indices of the variables of each part.

@@ -61,6 +61,8 @@ pub(super) struct Visit {
     /// The names, registers and handles that are still to be loaded, or that have been found.
     pub(super) parts: Datum,
     pub(super) count: u16,
+    /// Whether a hash has met a symbol out of its turn.
+    pub(super) is_reordered: bool,
     /// If each handle has a variable of its own, the variable of the next one.
     pub(super) next_slot: Option<u8>,
     /// Each of those variables that gets a new handle.

@@ -1,17 +1,24 @@
 //! The ballot in which a run begins.
 
+use core::fmt::{self, Debug};
+
 use quorate_kernel::engine::epoch_of;
 use quorate_kernel::{Ballot, Epoch, FirstBallot, Process};
 
 /// The source of the term or the ballot of a [first leader](super::VotingHandlers::first_storage).
 /// It gives only one of the two, because a proof does not tell them apart.
-#[derive(Debug)]
 pub struct First(Source);
 
-#[derive(Debug)]
 enum Source {
     Run(FirstBallot, Process),
     Proof(Ballot),
+}
+
+/// The text must not tell a handler whether it runs in a proof.
+impl Debug for First {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        out.debug_struct("First").finish_non_exhaustive()
+    }
 }
 
 impl First {

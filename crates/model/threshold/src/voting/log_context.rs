@@ -4,7 +4,7 @@
 
 use alloc::vec::Vec;
 
-use quorate_kernel::{Ballot, Data, Epoch};
+use quorate_kernel::{Ballot, Data, Epoch, Renamed};
 use quorate_problems::{LogOutput, ReplicatedLog};
 
 use super::commands::{Command, Commands};
@@ -18,7 +18,7 @@ use super::names::{Indices, Name};
 use super::patterns::number_of;
 use super::replica::{Replica, Sequence, WithLog};
 use super::slot_questions;
-use super::symbols::Meaning;
+use super::symbols::{Meaning, refuse_shared_parts};
 use crate::formula::Threshold;
 
 impl<H> VotingContext<'_, H>
@@ -30,13 +30,15 @@ where
     ///
     /// That function gets the state and one further argument. It is no closure, because one could
     /// count its calls, and so learn n.
-    pub fn send_to_each_other<A: Data>(
+    pub fn send_to_each_other<A: Data + Renamed>(
         &mut self,
         state: &H,
         argument: &A,
         message: fn(&H, &A, Name, &Self) -> Option<H::Message>,
     ) {
         if dialogue::is_in_proof() {
+            refuse_shared_parts(state);
+            refuse_shared_parts(argument);
             let any = Name::of(Meaning::Unknown);
             let messages = dialogue::in_loop(|| message(state, argument, any, self));
             for message in messages.into_iter().flatten() {

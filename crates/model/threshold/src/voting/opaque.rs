@@ -270,7 +270,7 @@ impl<T: Content> Hash for Opaque<T> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         Self::reveal("hashes");
         if let Some(symbol) = self.symbol {
-            symbols::count();
+            symbols::count(symbol);
             symbol.hash(state);
         }
         self.real.hash(state);

@@ -31,6 +31,8 @@ pub(super) struct Recorder<'a, H: VotingHandlers> {
     pub(super) first_disk: OnceCell<H::Stable>,
     /// The stable storage after each record of the step.
     pub(super) disks: Vec<H::Stable>,
+    /// The records live as long as in a real step, so an `Arc` in one has the same count.
+    pub(super) records: Vec<RecordOf<H>>,
     pub(super) sends: Vec<(Audience, H::Message)>,
     pub(super) timers: Vec<(H::Timer, TimerUse)>,
     pub(super) outputs: Vec<OutputOf<H>>,
@@ -52,6 +54,7 @@ impl<H: VotingHandlers> Host<H> for Recorder<'_, H> {
         let mut disk = self.stable().clone();
         disk.apply(&record);
         self.disks.push(disk);
+        self.records.push(record);
     }
 
     fn send(&mut self, audience: Audience, message: H::Message) {

@@ -352,6 +352,7 @@ impl<H: VotingHandlers> Role for TypedRole<H> {
             disk_variable,
             first_disk: OnceCell::new(),
             disks: Vec::new(),
+            records: Vec::new(),
             sends: Vec::new(),
             timers: Vec::new(),
             outputs: Vec::new(),

@@ -12,7 +12,7 @@ use super::marked_slot::{Held, Place, Span};
 use super::replica::WithLog;
 use super::slot_questions;
 use super::slots::{Acceptors, Chosen, Proposal, Proposals, ProposalsData, SlotVotes};
-use super::symbols::Meaning;
+use super::symbols::{Meaning, refuse_shared_parts};
 use crate::formula::Threshold;
 
 /// Makes the message for one slot. It is no closure, because one could count its calls.
@@ -116,6 +116,7 @@ fn messages<H: VotingHandlers>(
         return all.collect();
     }
 
+    refuse_shared_parts(state);
     let mut slots = alloc::vec![(Place::Below, Meaning::Unknown), (Place::Above, Meaning::Unknown)];
     match proposals.in_marked_slot() {
         Held::Nothing => {}

@@ -5,10 +5,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::hash::Hash;
 
-use quorate_kernel::engine::has_other_ballots;
+use quorate_kernel::engine::{has_other_ballots, has_shared_parts};
 use quorate_kernel::{Renamed, Renaming};
 
-use super::dialogue::{self, Running, Visit};
+use super::dialogue::{self, Dialogue, Running, Visit};
 use super::machine::{Datum, Handle, Party};
 use super::marked_slot::{Held, Place, Span};
 
@@ -152,17 +152,39 @@ pub(super) fn extract(data: &mut impl Renamed, keeping: Keeping) -> Result<Parts
     })
 }
 
-/// Fails unless [`extract`] has visited all opaque parts of some data, which were so many.
-pub(super) fn check_count(data: &impl Hash, count: u16) -> Result<(), String> {
+/// Fails unless some data has so many symbols, in the order in which [`extract`] has made them.
+pub(super) fn check_symbols(data: &impl Hash, count: u16) -> Result<(), String> {
     // This call is made for its hash, which visits every field and so counts every symbol.
-    dialogue::with(|dialogue| dialogue.visit.count = 0);
+    dialogue::with(|dialogue| dialogue.visit = Visit::default());
     has_other_ballots(data, &[]);
-    if dialogue::with(|dialogue| dialogue.visit.count) != count {
+    let visit = dialogue::with(|dialogue| core::mem::take(&mut dialogue.visit));
+
+    if visit.count != count {
         return Err("a `Renamed` leaves out a log, an index or a name; derive it with \
             #[derive(Data)]"
             .into());
     }
+    // A set has sorted itself anew by the positions, and its first member may now be its last.
+    if visit.is_reordered {
+        return Err("a set or a map sorts indices or names by an `Ord` of your own, or a `Hash` \
+            takes them in another order; derive both with #[derive(Data)]"
+            .into());
+    }
     Ok(())
+}
+
+/// Refuses a handler that lends an `Arc` to the code for each of many receivers. By its count of
+/// references, that code could count its calls.
+pub(super) fn refuse_shared_parts(data: &(impl Clone + Renamed)) {
+    let has_arc = || {
+        let mut copy = data.clone();
+        has_shared_parts(|by| copy.rename(by))
+    };
+    if dialogue::run_as(Running::Engine, has_arc) {
+        let why =
+            "the message for each process or slot is made from an `Arc`; pass the data itself";
+        dialogue::refuse(why.into());
+    }
 }
 
 /// Gives the names, registers and handles of a datum to the blank symbols of some data.
@@ -175,8 +197,11 @@ pub(super) fn load(data: &mut impl Renamed, datum: &Datum) {
 }
 
 /// Notes that a hash has met a symbol.
-pub(super) fn count() {
-    dialogue::with(|dialogue| dialogue.visit.count = dialogue.visit.count.wrapping_add(1));
+pub(super) fn count(symbol: Symbol) {
+    dialogue::with(|Dialogue { visit, .. }| {
+        visit.count = visit.count.wrapping_add(1);
+        visit.is_reordered |= symbol.position != visit.count;
+    });
 }
 
 pub(super) fn is_loading() -> bool {

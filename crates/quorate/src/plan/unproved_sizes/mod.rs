@@ -122,11 +122,11 @@ impl Smallest {
         let proved = if covers_nothing { None } else { proved };
         summary.proved = proved;
 
-        // A violation is known to be the smallest only if no size before it is open.
-        let is_one_size = summary.sizes.n.is_some() && summary.sizes.f.is_some();
+        // A violation is known to be the smallest only if no size before it is open. If n is
+        // given, the largest f has come first.
         if !open.is_empty() {
             theorem.notes.push(Note::OpenSizes(open));
-        } else if !violations.is_empty() && !is_one_size {
+        } else if !violations.is_empty() && summary.sizes.n.is_none() {
             theorem.notes.push(Note::SmallestSize(proved));
         }
 

@@ -87,6 +87,20 @@ fn the_prover_and_the_verifier_each_see_a_crash_between_two_records() {
     assert!(objection.as_ref().is_err_and(|why| why.contains("two different")), "{objection:?}");
 }
 
+/// Two processes break this program with two timeouts each, so three are not the fewest.
+#[test]
+#[ignore = "slow: a proof fails before the search begins"]
+fn a_size_that_is_searched_within_bounds_does_not_count_as_proved() -> quorate::Result<()> {
+    let question = Question::default().set("mistake", "electors").require("log-agreement");
+    let verdict = protocol::<Voting<raft::Server>>().with_voters().check(&question.all_sizes())?;
+    verdict.assert_violated("log-agreement");
+
+    // No search has proved n = 1, at which a quorum of n/2 is empty.
+    let text = verdict.to_string();
+    assert!(text.contains("n = 2, f = 0") && !text.contains("smallest size"), "{text}");
+    Ok(())
+}
+
 #[test]
 fn no_run_contradicts_a_proof_with_a_log() -> quorate::Result<()> {
     let requirements = ["log-agreement", "election-safety", "log-matching", "leader-completeness"];

@@ -270,6 +270,7 @@ fn check<H: Probe>(program: &[u8], before: &Operands, slot: Slot, classes: &Oper
             disk_variable: 0,
             first_disk: OnceCell::from(H::Stable::from(classes.clone())),
             disks: Vec::new(),
+            records: Vec::new(),
             sends: Vec::new(),
             timers: Vec::new(),
             outputs: Vec::new(),
