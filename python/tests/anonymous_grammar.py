@@ -376,6 +376,7 @@ def finished_proof(cls, require, first_budget=0):
         is_refused = "There is no proof for all sizes" in notes
         has_searched = verdict.violated or "Neither a proof nor a counterexample" in notes
         is_vacuous = "It is also proved for all" in notes and verdict.outcome == "not-tested"
+        is_vacuous |= "holds, but does not count" in notes
         if verdict.proved or is_refused or has_searched or is_vacuous:
             return verdict
     raise AssertionError(f"the proof does not end:\n{verdict}")

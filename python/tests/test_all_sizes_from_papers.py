@@ -149,6 +149,18 @@ def test_a_max_over_a_dict_that_is_not_counted_gets_advice(write):
     assert "compare the len of that dict itself" in in_one_line(verdict), verdict
 
 
+@pytest.mark.full_size
+def test_a_refusal_that_counts_for_a_quorum_gets_advice_that_works(write):
+    source = sources("all_sizes")["counts_refusals"]
+    verdict = finished_proof(load(str(write(source)), None), ["agreement"])
+    assert "add no sender of `('nackWRITE', b1)`" in in_one_line(verdict), verdict
+
+    notes = 'self.nacked = self.nacked or tag == "nackWRITE"'
+    aborts = lines(3, 'if tag == "nackWRITE":', "    return self.abort()")
+    repaired = load(str(write(source.replace(notes, aborts))), None)
+    assert q.check(repaired, all_sizes=True).proved
+
+
 #: For each way past a condition of the argument: the reason that is given, and the changed file.
 REFUSED = {
     "the values reach a min": ("than one max", "right_dict", (BEST, BEST.replace("max", "min"))),

@@ -8,7 +8,7 @@ import log_simulator
 import pytest
 from anonymous_grammar import finished_proof
 from anonymous_simulator import Ballot
-from conftest import cases, quorate, seeds, sized
+from conftest import ROOT, cases, quorate, seeds, sized
 from log_grammar import (
     APPLIES,
     COMPARES,
@@ -62,6 +62,22 @@ def test_a_right_raft_is_proved(write, name):
 @pytest.mark.parametrize("name", WRONG)
 def test_a_wrong_raft_is_not_proved(write, name):
     assert proof(write, changed(*WRONG[name])).requirements["log-agreement"] != "holds"
+
+
+@pytest.mark.full_size
+def test_equal_timeouts_do_not_make_the_theorem_vacuous():
+    """Each process votes for itself in every run without faults, so nobody leads there."""
+    file = ROOT / "python" / "tests" / "cases" / "all_sizes" / "equal_timeouts.py"
+    verdict = q.check(load(str(file), None), all_sizes=True)
+    assert verdict.proved and "for all n > 2f and all ballots" in str(verdict), verdict
+
+
+@pytest.mark.full_size
+def test_a_theorem_that_no_run_exercises_says_so(write):
+    text = changed((APPLIES, "pass"))
+    verdict = q.check(load(str(write(text)), None), all_sizes=True, budget="40s")
+    is_explained = "holds, but does not count" in in_one_line(verdict)
+    assert verdict.outcome == "not-tested" or is_explained and not verdict.proved, verdict
 
 
 LEADERS = """
