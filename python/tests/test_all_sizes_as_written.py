@@ -20,6 +20,7 @@ WAIT = 'self.set_timer("retry", ms=60 * (self.me + 1))'
 PREPARE = 'self.broadcast(("prepare", self.mine))'
 VALUE = "self.wish if self.best is None else self.best[1]"
 QUORUM = "len(self.heard) > self.n // 2"
+IS_FAST = "len(self.heard) is (2 if self.phase else None)"
 
 
 def changed(replacements):
@@ -147,6 +148,16 @@ NOT_ANONYMOUS = {
         "by their identity",
         (IMPORTS, "import operator\n\n" + IMPORTS),
         (QUORUM, f"{QUORUM} or operator.is_(self.n, 3)"),
+    ),
+    "a size is compared by identity with one of two constants": (
+        "by their identity",
+        (START, f"    def __is_fast(self):\n        return {IS_FAST}\n\n{START}"),
+        (QUORUM, f"{QUORUM} or self.__is_fast()"),
+    ),
+    "a list gains ever more sets": (
+        "sets of senders in self.all",
+        (START, f"{START}        self.all = []\n"),
+        then("self.all += [set() for _ in range(40)]", "for s in self.all: s.add(self.me)"),
     ),
     "a threshold is rounded twice": (
         "rounded number",
@@ -303,6 +314,32 @@ def test_a_private_slot_is_kept(check):
         require="agreement",
     )
     assert verdict.violated == ["agreement"], verdict
+
+
+def test_an_identity_with_one_of_two_constants_is_refused_as_in_a_search(check):
+    with pytest.raises(q.ProtocolError, match="`is` cannot tell its parts apart"):
+        check((QUORUM, f"{QUORUM} or {IS_FAST}"))
+
+
+def test_a_negative_zero_keeps_its_sign(check):
+    verdict = check(
+        (START, f"{START}        self.plus, self.minus = 0.0, -0.0\n"),
+        (QUORUM, f"{QUORUM} or str(self.plus) != str(self.minus) and self.n > 4"),
+        require="agreement",
+        budget="1s",
+    )
+    assert not verdict.proved, verdict
+
+
+@pytest.mark.parametrize("text", ["self.missing", '"\\ud800"'])
+def test_data_that_cannot_be_printed_is_proved(check, text):
+    kind = f"import enum\nclass Odd(enum.Enum):\n    A = 1\n    def __str__(self): return {text}\n"
+    verdict = check(
+        (IMPORTS, IMPORTS + kind),
+        (START, f"{START}        self.odd = Odd.A, 10**5000\n"),
+        require="agreement",
+    )
+    assert verdict.proved, verdict
 
 
 def test_the_fields_of_a_record_keep_their_order(check):

@@ -689,6 +689,8 @@ class Inspection:
         # The object that the last instruction has loaded, if it is known, and if it is a module.
         loaded: Any = _UNKNOWN
         module: types.ModuleType | None = None
+        # Whether the other branch of a conditional expression may have loaded another object.
+        is_conditional = False
 
         listed = list(instructions(function.__code__))
         for index, (instruction, place) in enumerate(listed):
@@ -696,8 +698,10 @@ class Inspection:
             operand = instruction.argval
             is_outer = "DEREF" in operation and operand in function.__code__.co_freevars
             _refuse_assignment(name, instruction, is_outer, place)
+            is_conditional |= instruction.is_jump_target
             if operation == "IS_OP":
-                self._note_identity(function, loaded, place)
+                self._note_identity(function, _UNKNOWN if is_conditional else loaded, place)
+            is_conditional &= operation.endswith(("_ATTR", "_METHOD", "EXTENDED_ARG"))
             if operation == "RAISE_VARARGS":
                 self.can_raise = True
             if isinstance(operand, str) and operand in _UNTRACED:

@@ -41,6 +41,9 @@ _FACTORIES = (None, set, Voters, int, list, dict, tuple, bool, Ballot)
 #: The deepest nesting of data. Anything deeper grows with each step.
 DEPTH_MAX = 12
 
+#: The most sets of voters in one attribute.
+SETS_MAX = 32
+
 Shape = tuple[Any, ...]
 Datum = dict[str, Any]
 
@@ -113,7 +116,13 @@ class _Freezer:
             self._refuse("the text of a ballot in {}; keep the ballot itself")
         if kind is float and math.isnan(thing):
             self._refuse("a NaN in {}, which does not equal itself; use None")
-        if kind in _ATOMS or isinstance(thing, enum.Enum):
+
+        # Equal shapes get one pattern, but a handler can tell 0.0 from -0.0, and any two members.
+        if kind is float:
+            return "atom", (kind, math.copysign(1, thing)), thing
+        if isinstance(thing, enum.Enum):
+            return "atom", (kind, thing._name_), thing
+        if kind in _ATOMS:
             return "atom", kind, thing
 
         def shapes(parts: Any) -> Shape:
@@ -316,10 +325,22 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
     return record
 
 
+def _text_of_atom(atom: Any) -> str:
+    if not isinstance(atom, enum.Enum):
+        # Python does not write the decimal digits of a very long number.
+        return hex(atom) if type(atom) is int and atom.bit_length() > 1_000 else repr(atom)
+
+    try:
+        return str(atom).encode().decode()
+    except Exception:
+        # The user's `__str__` has failed, or has returned what is no text.
+        return f"{type(atom).__name__}.{atom._name_}"
+
+
 def _text(shape: Shape, ballots: list[str], names: Iterator[bool], logs: Iterator[str]) -> str:
     match shape:
         case "atom", _, atom:
-            return str(atom) if isinstance(atom, enum.Enum) else repr(atom)
+            return _text_of_atom(atom)
         case "ballot", rank:
             return ballots[rank]
         case "name", role:
@@ -382,6 +403,10 @@ class Patterns:
         """
         freezer = _Freezer(what, place, seen)
         shape = freezer.shape(thing)
+        if len(freezer.registers) > SETS_MAX:
+            why = f"has over {SETS_MAX} sets of senders in {what}; keep only the latest"
+            dialogue().refuse(why, place)
+
         ballots = sorted(freezer.ballots)
         shape = _ranked(shape, {number: rank for rank, number in enumerate([0, *ballots])})
 

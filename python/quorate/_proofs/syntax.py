@@ -36,6 +36,9 @@ def line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int |
     operation = ""
     for instruction, (_, line) in own_instructions(code):
         previous, operation, operand = operation, instruction.opname, instruction.argval
+        if instruction.is_jump_target:
+            # The other branch of a conditional expression may have loaded anything.
+            loaded = 0
         if operation == "IS_OP" and type(loaded) is not bool and isinstance(loaded, int):
             if not isinstance(loaded, enum.Enum):
                 return line

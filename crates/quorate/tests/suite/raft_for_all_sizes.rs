@@ -85,7 +85,8 @@ enum Rpc {
     Append(Entries),
     Stored(Index),
     Report(Votes),
-    Indices(BTreeSet<Descending>),
+    Ascending(BTreeSet<Index>),
+    Descending(BTreeSet<Descending>),
 }
 
 #[derive(Clone, Data)]
@@ -176,7 +177,11 @@ impl Server {
             }
             "sorts-downwards" => {
                 let indices = [index, index.next()].map(Descending).into();
-                cx.send_to_others((Epoch::default(), Rpc::Indices(indices)));
+                cx.send_to_others((Epoch::default(), Rpc::Descending(indices)));
+            }
+            "sorts-upwards" => {
+                let indices = [index, index.next()].into();
+                cx.send_to_others((Epoch::default(), Rpc::Ascending(indices)));
             }
             "chooses-timeout" => _ = cx.choose(150_000),
             "restores-log" => match cx.stable().backup.as_ref() {
@@ -291,7 +296,7 @@ impl VotingHandlers for Server {
                 }
             }
             Rpc::Stored(index) => self.count_copy(index, cx),
-            Rpc::Vote(..) | Rpc::Report(_) | Rpc::Indices(_) => {}
+            Rpc::Vote(..) | Rpc::Report(_) | Rpc::Ascending(_) | Rpc::Descending(_) => {}
         }
     }
 }
@@ -383,7 +388,8 @@ fn what_a_proof_cannot_follow_is_refused() {
         ("sends-votes", "keep them in memory"),
         ("compares-in-loop", "depends on a comparison"),
         ("counts-calls", "is made from an `Arc`"),
-        ("sorts-downwards", "an `Ord` of your own"),
+        ("sorts-downwards", "is sorted by indices"),
+        ("sorts-upwards", "is sorted by indices"),
         ("chooses-timeout", "chooses among over 1000 options"),
         ("restores-log", "does not apply it"),
         ("wipes-log", "a record changes the log"),

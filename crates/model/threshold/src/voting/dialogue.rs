@@ -61,8 +61,6 @@ pub(super) struct Visit {
     /// The names, registers and handles that are still to be loaded, or that have been found.
     pub(super) parts: Datum,
     pub(super) count: u16,
-    /// Whether a hash has met a symbol out of its turn.
-    pub(super) is_reordered: bool,
     /// If each handle has a variable of its own, the variable of the next one.
     pub(super) next_slot: Option<u8>,
     /// Each of those variables that gets a new handle.
@@ -143,10 +141,24 @@ pub(super) fn running() -> Running {
     thread::with_running(Cell::get)
 }
 
-/// Returns true if a handler is running for the prover.
+/// Returns true if a handler is running for the prover. Each operation on opaque data asks this.
 #[inline]
 pub(super) fn is_in_proof() -> bool {
-    running() == Running::Handler
+    match running() {
+        Running::Engine => false,
+        Running::Handler => true,
+        Running::Visit => {
+            refuse_sorting();
+            false
+        }
+    }
+}
+
+/// A set or a map sorts itself anew in a visit. If that needs opaque data, which is blank by then,
+/// its members may change their order or be merged.
+#[cold]
+fn refuse_sorting() {
+    refuse("a set or a map is sorted by indices, names or logs; keep those in a `Vec`".into());
 }
 
 /// Runs some code, and then restores what was running before, also after a panic.

@@ -110,7 +110,7 @@ impl<T: Content> Opaque<T> {
     }
 
     pub(super) fn of(meaning: Meaning) -> Self {
-        Self { real: T::default(), symbol: Some(Symbol { position: 0, meaning }) }
+        Self { real: T::default(), symbol: Some(Symbol { meaning }) }
     }
 
     /// Returns what the datum means to the prover.
@@ -177,9 +177,7 @@ impl<T: Content> Clone for Opaque<T> {
     #[inline]
     fn clone(&self) -> Self {
         // A register stands for one set, so a copy would change with its original.
-        if let Some(Symbol { meaning: Meaning::Register(_) | Meaning::Reports(..), .. }) =
-            self.symbol
-        {
+        if let Some(Symbol { meaning: Meaning::Register(_) | Meaning::Reports(..) }) = self.symbol {
             Self::reveal("copies");
         }
         Self { real: self.real.clone(), symbol: self.symbol }
@@ -270,7 +268,7 @@ impl<T: Content> Hash for Opaque<T> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         Self::reveal("hashes");
         if let Some(symbol) = self.symbol {
-            symbols::count(symbol);
+            symbols::count();
             symbol.hash(state);
         }
         self.real.hash(state);

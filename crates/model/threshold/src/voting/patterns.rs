@@ -109,7 +109,7 @@ impl Patterns {
             }
         }
 
-        symbols::check_symbols(&data, symbol_count)?;
+        symbols::check_count(&data, symbol_count)?;
         // The count of references would tell a handler how many others have got the same message.
         if has_shared_parts(|by| data.rename(by)) {
             return Err(format!("{data:?} has an `Arc`; keep the data itself, a `Box` or a `Vec`"));

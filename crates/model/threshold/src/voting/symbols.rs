@@ -8,7 +8,7 @@ use core::hash::Hash;
 use quorate_kernel::engine::{has_other_ballots, has_shared_parts};
 use quorate_kernel::{Renamed, Renaming};
 
-use super::dialogue::{self, Dialogue, Running, Visit};
+use super::dialogue::{self, Running, Visit};
 use super::machine::{Datum, Handle, Party};
 use super::marked_slot::{Held, Place, Span};
 
@@ -17,8 +17,6 @@ const MARKS: (char, char) = ('\u{e000}', '\u{e001}');
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub(super) struct Symbol {
-    /// The symbols of a datum are numbered in its order, so a sorted collection keeps that order.
-    pub(super) position: u16,
     pub(super) meaning: Meaning,
 }
 
@@ -152,22 +150,14 @@ pub(super) fn extract(data: &mut impl Renamed, keeping: Keeping) -> Result<Parts
     })
 }
 
-/// Fails unless some data has so many symbols, in the order in which [`extract`] has made them.
-pub(super) fn check_symbols(data: &impl Hash, count: u16) -> Result<(), String> {
+/// Fails unless [`extract`] has visited all opaque parts of some data, which were so many.
+pub(super) fn check_count(data: &impl Hash, count: u16) -> Result<(), String> {
     // This call is made for its hash, which visits every field and so counts every symbol.
-    dialogue::with(|dialogue| dialogue.visit = Visit::default());
+    dialogue::with(|dialogue| dialogue.visit.count = 0);
     has_other_ballots(data, &[]);
-    let visit = dialogue::with(|dialogue| core::mem::take(&mut dialogue.visit));
-
-    if visit.count != count {
+    if dialogue::with(|dialogue| dialogue.visit.count) != count {
         return Err("a `Renamed` leaves out a log, an index or a name; derive it with \
             #[derive(Data)]"
-            .into());
-    }
-    // A set has sorted itself anew by the positions, and its first member may now be its last.
-    if visit.is_reordered {
-        return Err("a set or a map sorts indices or names by an `Ord` of your own, or a `Hash` \
-            takes them in another order; derive both with #[derive(Data)]"
             .into());
     }
     Ok(())
@@ -197,11 +187,8 @@ pub(super) fn load(data: &mut impl Renamed, datum: &Datum) {
 }
 
 /// Notes that a hash has met a symbol.
-pub(super) fn count(symbol: Symbol) {
-    dialogue::with(|Dialogue { visit, .. }| {
-        visit.count = visit.count.wrapping_add(1);
-        visit.is_reordered |= symbol.position != visit.count;
-    });
+pub(super) fn count() {
+    dialogue::with(|dialogue| dialogue.visit.count = dialogue.visit.count.wrapping_add(1));
 }
 
 pub(super) fn is_loading() -> bool {
@@ -240,7 +227,7 @@ pub(super) fn extract_next(meaning: Meaning, is_name: bool) -> Symbol {
         let visit = &mut dialogue.visit;
         visit.count += 1;
         visit.has_data |= !is_name;
-        Symbol { position: visit.count, meaning: extract_one(meaning, visit) }
+        Symbol { meaning: extract_one(meaning, visit) }
     })
 }
 
