@@ -99,7 +99,7 @@ fn check_group(asker: &mut Asker<'_>, group: Group, names: &[String]) -> Result<
 fn search_log(asker: &mut Asker<'_>, group: Group, mut question: Question) -> Result<OneSize> {
     if group.n <= 2 {
         // A search within these bounds proves nothing about the group.
-        let found = asker.ask(question.max_timeouts(4).max_crashes(1))?;
+        let found = asker.ask(question.max_timeouts(3).max_crashes(1))?;
         return Ok(OneSize { is_proved: false, ..found });
     }
 

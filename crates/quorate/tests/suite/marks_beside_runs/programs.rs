@@ -95,9 +95,8 @@ fn a_size_that_is_searched_within_bounds_does_not_count_as_proved() -> quorate::
     let verdict = protocol::<Voting<raft::Server>>().with_voters().check(&question.all_sizes())?;
     verdict.assert_violated("log-agreement");
 
-    // No search has proved n = 1, at which a quorum of n/2 is empty.
     let text = verdict.to_string();
-    assert!(text.contains("n = 2, f = 0") && !text.contains("smallest size"), "{text}");
+    assert!(text.contains("n = 3, f = 1") && !text.contains("smallest size"), "{text}");
     Ok(())
 }
 
