@@ -154,6 +154,20 @@ NOT_ANONYMOUS = {
         (START, f"    def __is_fast(self):\n        return {IS_FAST}\n\n{START}"),
         (QUORUM, f"{QUORUM} or self.__is_fast()"),
     ),
+    "only the stand-in for set lacks a method": (
+        "looks at set itself",
+        (QUORUM, f"{QUORUM} or getattr(set, 'discard', None)"),
+    ),
+    "only the real set is an abstract set": (
+        "looks at set itself",
+        (QUORUM, f"{QUORUM} or issubclass(set, typing.AbstractSet)"),
+        ("import quorate as q", "import typing\nimport quorate as q"),
+    ),
+    "a lambda looks at set": (
+        "looks at set itself",
+        (QUORUM, f"{QUORUM} or is_real()"),
+        ("import quorate as q", "import quorate as q\nis_real = lambda: getattr(set, 'pop', 0)"),
+    ),
     "a list gains ever more sets": (
         "sets of senders in self.all",
         (START, f"{START}        self.all = []\n"),
@@ -180,8 +194,12 @@ NOT_ANONYMOUS = {
         attempt('q.Protocol.broadcast(self, ("accept", self.mine, self.wish))'),
     ),
     "only the stand-in for set lacks a method, and the error is caught": (
-        "raises AttributeError, which is caught",
+        "looks at set itself",
         attempt("set.union(self.heard); self.decide(self.wish)"),
+    ),
+    "an error that a stand-in might have caused is caught": (
+        "raises AttributeError, which is caught",
+        attempt("int.union(self.heard); self.decide(self.wish)"),
     ),
     "only the stand-in for n is no int, and the error is caught": (
         "raises TypeError, which is caught",
@@ -321,14 +339,44 @@ def test_an_identity_with_one_of_two_constants_is_refused_as_in_a_search(check):
         check((QUORUM, f"{QUORUM} or {IS_FAST}"))
 
 
+@pytest.mark.parametrize("name", ["self.me", pytest.param("sender", marks=pytest.mark.full_size)])
+def test_a_stored_sum_with_a_name_stays_no_process(check, name):
+    verdict = check(
+        (START, f"{START}        self.rank = None\n"),
+        (
+            "        match message:\n",
+            f"        before, self.rank = self.rank, {name} + 0\n        match message:\n",
+        ),
+        (QUORUM, f"{QUORUM} or isinstance(before, q.Process)"),
+        require="agreement",
+    )
+    assert verdict.proved, verdict
+
+
+@pytest.mark.parametrize(
+    "test",
+    [
+        "isinstance(self.n, typing.Union[int, float])",
+        "isinstance(sender, typing.Optional[q.Process])",
+        "isinstance(self.heard, typing.Set)",
+    ],
+)
+def test_an_alias_from_typing_knows_a_stand_in(check, test):
+    verdict = check(
+        ("import quorate as q", "import typing\nimport quorate as q"),
+        (QUORUM, f"{QUORUM} or not {test}"),
+        require="agreement",
+    )
+    assert verdict.proved, verdict
+
+
 def test_a_negative_zero_keeps_its_sign(check):
     verdict = check(
         (START, f"{START}        self.plus, self.minus = 0.0, -0.0\n"),
-        (QUORUM, f"{QUORUM} or str(self.plus) != str(self.minus) and self.n > 4"),
+        (QUORUM, f"{QUORUM} or str(self.plus) == str(self.minus)"),
         require="agreement",
-        budget="1s",
     )
-    assert not verdict.proved, verdict
+    assert verdict.proved, verdict
 
 
 @pytest.mark.parametrize("text", ["self.missing", '"\\ud800"'])

@@ -28,7 +28,7 @@ from quorate._proofs.indices import Index, Sort
 from quorate._proofs.logs import NEEDS_LOG_PROBLEM, Chain, Table
 from quorate._proofs.patterns import UNSET, Envelope
 from quorate._proofs.stand_ins import ME, SENDER, Dialogue, Interrupted, Name, Number, dialogue
-from quorate._proofs.syntax import line_of_identity_test, structural_test
+from quorate._proofs.syntax import inspected_builtin, line_of_identity_test, structural_test
 from quorate._proofs.voters import Voters, length, number_of
 from quorate._source.bytecode import instructions
 from quorate._source.places import shown
@@ -71,6 +71,8 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
             return f"line {line} compares two objects by their identity; write =="
         if test := structural_test(function.__code__, function.__globals__):
             return f"{function.__name__} inspects data with {test}; test for a class of your own"
+        if builtin := inspected_builtin(function):
+            return f"{function.__name__} looks at {builtin} itself; only call it"
 
     try:
         return Machine(design, values, settings)
@@ -269,7 +271,7 @@ class Machine:
 
     @contextlib.contextmanager
     def _with_stand_ins(self, step: Step) -> Iterator[None]:
-        """Replaces `set`, `len` and `range` in the user's modules, for the time of one handler.
+        """Replaces some built-in names in the user's modules, for the time of one handler.
 
         Code that reaches the real ones is refused as soon as it gives them a stand-in.
         """
@@ -279,9 +281,16 @@ class Machine:
                 return step.each("All", sys._getframe(1))
             return builtins.range(*bounds)
 
+        def is_instance(value: Any, kind: Any) -> bool:
+            # An alias from `typing` asks for the real type, and not for the pretended `__class__`.
+            if isinstance(value, kind):
+                return True
+            return value.__class__ is not type(value) and issubclass(value.__class__, kind)
+
+        stand_ins = {"set": Voters, "len": length, "range": numbers, "isinstance": is_instance}
         replaced = []
         for module in self._modules:
-            for name, stand_in in ("set", Voters), ("len", length), ("range", numbers):
+            for name, stand_in in stand_ins.items():
                 if name not in module:
                     module[name] = stand_in
                     replaced.append((module, name))

@@ -167,9 +167,11 @@ class _Freezer:
             if term is None or term == EACH:
                 self._refuse("a number in {} that is computed from a name; keep the name itself")
             self.names.append(dialogue().is_owner(term))
-            return "name", dialogue().names[term].role
+            return "name", dialogue().names[term].role, number._is_name
         if COUNT in number._terms:
             self._refuse("the len of a set in {}; compare it with a threshold at once")
+        if number._is_name:
+            return ("own name",)
         return "number", tuple(sorted(number._terms.items())), number._constant, number._is_float
 
     def _set(self, members: Any) -> Shape:
@@ -283,11 +285,15 @@ def _thawed(shape: Shape, given: _Parts) -> Any:
             return atom
         case "ballot", rank:
             return ballot_of(given.ballots[rank])
-        case "name", role:
-            return dialogue().new_name(Name(role, next(given.names)))
+        case "name", role, is_process:
+            # After arithmetic, such as `sender + 0`, a name is a plain `int`.
+            name = dialogue().new_name(Name(role, next(given.names)))
+            name._is_name = is_process
+            return name
+        case ("own name",):
+            return Number._of_process(ME)
         case "number", terms, constant, is_float:
-            number = Number(dict(terms), constant, is_float)
-            return Number._of_process(ME) if number._is_only(ME) else number
+            return Number(dict(terms), constant, is_float)
         case ("empty set",):
             return Voters()
         case ("voters",):
@@ -343,7 +349,9 @@ def _text(shape: Shape, ballots: list[str], names: Iterator[bool], logs: Iterato
             return _text_of_atom(atom)
         case "ballot", rank:
             return ballots[rank]
-        case "name", role:
+        case ("own name",):
+            return Number._of_process(ME)._text()
+        case "name", role, _:
             return ("<the owner" if next(names) else "<a process") + (
                 f" of role {role}>" if role else ">"
             )

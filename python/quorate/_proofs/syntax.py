@@ -15,7 +15,13 @@ from typing import Any, NamedTuple
 from quorate._api.roles import HANDLERS
 from quorate._proofs.stand_ins import dialogue
 from quorate._source.bytecode import own_instructions
-from quorate._source.files_and_cells import Definition, MissingSource, definition_of, source_of_file
+from quorate._source.files_and_cells import (
+    Definition,
+    MissingSource,
+    definition_of,
+    source_of,
+    source_of_file,
+)
 
 #: The nodes of an expression that changes nothing, unless it runs a function of the user.
 #: A subscript is not among them. It may add a key to a `defaultdict`, which a loop without any
@@ -79,6 +85,56 @@ def structural_test(code: types.CodeType, module: dict[str, Any]) -> str | None:
         if isinstance(constant, str) and constant.startswith("__") and "hasattr" in code.co_names:
             return "hasattr"
     return None
+
+
+def inspected_builtin(function: types.FunctionType) -> str | None:
+    """Returns a built-in name, such as `set`, if code may look at the stand-in that replaces it."""
+    try:
+        definition = definition_of(function)
+    except MissingSource:
+        # Such a class gets no proof in any case (decision 0088).
+        return None
+
+    code = function.__code__
+    replaced = {"set", "len", "range", "isinstance"} - {*function.__globals__, *code.co_varnames}
+    if definition is not None:
+        nodes = list(ast.walk(definition))
+    elif code.co_name == "<lambda>" and replaced.intersection(code.co_names):
+        # Several lambdas may begin in one line, so all of those are read.
+        lambdas = source_of(code).lambdas_at(code.co_firstlineno)
+        nodes = [node for one in lambdas for node in ast.walk(one)]
+    else:
+        return None
+
+    harmless = {used for node in nodes for used in _harmless_uses(node)}
+    for node in nodes:
+        if isinstance(node, ast.Name) and node.id in replaced and node not in harmless:
+            return node.id
+    return None
+
+
+def _harmless_uses(node: ast.AST) -> list[ast.AST]:
+    """Returns the parts of a node that are only called, or only serve as a type."""
+    match node:
+        case ast.Call(ast.Name("isinstance") as called, [_, kind]):
+            return [called, *(kind.elts if isinstance(kind, ast.Tuple) else [kind])]
+        case ast.MatchClass(kind):
+            return [kind]
+        case ast.Call(
+            ast.Name("defaultdict" | "map") | ast.Attribute(_, "defaultdict"), [first, *_]
+        ):
+            return [first]
+        case ast.Call(ast.Subscript(called)) | ast.Call(called):
+            return [called]
+        case ast.keyword("key" | "default_factory", called):
+            return [called]
+        case (
+            ast.AnnAssign(annotation=hint)
+            | ast.arg(annotation=hint)
+            | ast.FunctionDef(returns=hint)
+        ):
+            return list(ast.walk(hint)) if hint else []
+    return []
 
 
 def check_loop(frame: types.FrameType) -> set[str]:
