@@ -324,10 +324,13 @@ impl Report {
             self.notes.push(Note::TurnsOfAllSizes);
         }
 
-        // The first line would else say that there is no proof, and not why.
+        // The first line would else say that there is no proof, and not why. If the runs were cut
+        // short, that is the reason.
+        let has_tried = self.cut_short.is_none_or(|stop| stop == Stop::States);
         let open = self.names(Outcome::Inconclusive);
         let is_withdrawn = |found: &&Evidence| {
-            open.iter().any(|name| matches!(found.finding(name), Some(Finding::Vacuous)))
+            has_tried
+                && open.iter().any(|name| matches!(found.finding(name), Some(Finding::Vacuous)))
         };
         if let Some(theorem) = evidence.iter().filter(is_withdrawn).find_map(Evidence::theorem) {
             self.notes.push(Note::UnexercisedTheorem(theorem.sizes));

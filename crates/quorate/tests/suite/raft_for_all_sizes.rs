@@ -154,6 +154,13 @@ impl Server {
         let mut votes = Votes::default();
         match cx.config.0.as_str() {
             "reads-index" => _ = index.real(),
+            "loops-over-indices" => {
+                let mut at = Index::default();
+                while at.real() <= index.real() {
+                    at = at.next();
+                }
+            }
+            "recurs-over-indices" => _ = distance(Index::default(), index),
             "reads-size" => _ = cx.real_group(),
             "reads-term" => _ = LogPosition::new(0, cx.stable().term).term,
             "prints-index" => _ = index.to_string(),
@@ -401,6 +408,27 @@ fn what_a_proof_cannot_follow_is_refused() {
     ] {
         let why = unproved(bug).expect_err(bug);
         assert!(why.contains(reason), "{bug}: {why}");
+    }
+}
+
+/// Counts the indices from `first` to `last`, by recursion.
+fn distance(first: Index, last: Index) -> usize {
+    let is_beyond = first.real() > last.real();
+    if is_beyond { 0 } else { std::hint::black_box(distance(first.next(), last)) + 1 }
+}
+
+#[test]
+fn a_scan_of_real_indices_is_refused_and_ends() {
+    for bug in ["loops-over-indices", "recurs-over-indices"] {
+        let mut setup = Setup::of(Group { n: 3, f: 1 }, Domain::BINARY);
+        setup.settings.push(("bug".into(), bug.into()));
+        let code = AnonymousCode::of::<Voting<Server>>();
+        let machine = (code.machine)(&setup, Mutation::None, |work| quorate::contain(work));
+
+        let mut machine = machine.expect("it has a machine");
+        let proof = Prover::new(&mut *machine, 1, theorem(), &|_| false).prove(&[]);
+        let Err(Obstacle::Refused(why)) = proof else { panic!("{bug} is not refused") };
+        assert!(why.contains("looks into an index"), "{bug}: {why}");
     }
 }
 

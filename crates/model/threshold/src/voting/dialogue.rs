@@ -15,6 +15,10 @@ use super::machine::{Answer, Datum, Handle, LogQuestion, Party, Question, Reply}
 /// The most questions that a handler may ask after one that has no answer.
 const GUESSES_MAX: usize = 1_000;
 
+/// The most looks at real data in one step. After the first, the handler goes on with blank data.
+/// A recursion of this depth fits on the stack.
+const LOOKS_MAX: usize = 100;
+
 /// The most choices within the code for one of many receivers.
 const LOCAL_CHOICES_MAX: usize = 8;
 
@@ -72,6 +76,8 @@ pub(super) struct Dialogue {
     answers: Vec<Answer>,
     /// The number of questions so far.
     asked: usize,
+    /// The number of looks at real data so far.
+    looks: usize,
     /// The first reason why the step cannot be completed.
     interruption: Option<Reply>,
     pub(super) followed: Followed,
@@ -182,6 +188,7 @@ pub(super) fn begin(answers: &[Answer], followed: Followed) {
         dialogue.answers.extend_from_slice(answers);
         dialogue.facts.clear();
         dialogue.asked = 0;
+        dialogue.looks = 0;
         dialogue.interruption = None;
         dialogue.followed = followed;
         dialogue.loop_choices = None;
@@ -225,6 +232,13 @@ pub(super) fn refuse_caller(what: &str) {
         let place = Location::caller();
         let file = place.file().rsplit(['/', '\\']).next().unwrap_or_default();
         refuse(format!("line {} of {file} {what}", place.line()));
+
+        // A loop or a recursion may never end on blank data. The caller catches the panic.
+        let looks = with(|dialogue| {
+            dialogue.looks += 1;
+            dialogue.looks
+        });
+        assert!(looks <= LOOKS_MAX, "the step looks at real data again and again");
     }
 }
 
