@@ -77,6 +77,8 @@ pub(crate) struct Declaration {
     pub(crate) in_rounds: bool,
     pub(crate) is_signed: bool,
     pub(crate) has_own_lies: bool,
+    /// Whether the code may tell a `Value` from the equal `int`.
+    pub(crate) tests_for_values: bool,
     /// Whether some class has a handler that waits, or a method that can be called.
     pub(crate) has_tasks: bool,
     /// Whether some class is replayed on an event loop (`_execution/replay/executor.py`).

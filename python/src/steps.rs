@@ -447,10 +447,12 @@ impl StepTable {
     }
 
     /// Turns a plain `int` into the equal `Value` if its attribute held one before. Otherwise
-    /// `self.x = 1 if ... else 0` would double the states of each process.
+    /// `self.x = 1 if ... else 0` would double the states of each process. Code that could notice
+    /// the change keeps its `int`.
     fn still_a_value(&self, before: Option<&Tree>, now: &Tree) -> Tree {
         if let Some(Tree::Value(_)) = before
             && let Tree::Int(number) = now
+            && !self.declaration.tests_for_values
             && let Ok(number) = u16::try_from(*number)
             && self.domain.contains(Value(number))
         {

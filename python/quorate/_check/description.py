@@ -8,6 +8,7 @@ from collections.abc import Callable
 from quorate import _core
 from quorate._analysis.failed_calls import REFUSED, RESET, Reaction
 from quorate._analysis.tables import bits_of
+from quorate._analysis.type_tests import tests_for_values
 from quorate._analysis.words import meaning_of
 from quorate._api.remote_calls import Reply
 from quorate._check.attempt import Attempt
@@ -69,6 +70,7 @@ def describe(attempt: Attempt, may_have_ballots: bool) -> dict[str, object]:
         "lacks_source": design.inspection.sources.has_gap(),
         "is_signed": design.is_signed,
         "has_own_lies": design.has_own_lies,
+        "tests_for_values": tests_for_values(design.inspection),
         "has_tasks": design.has_tasks,
         "has_services": design.has_services,
         "has_waiting_requests": any(role.has_waiting_requests for role in design.all_roles),
