@@ -163,6 +163,42 @@ NOT_ANONYMOUS = {
         (QUORUM, f"{QUORUM} or issubclass(set, typing.AbstractSet)"),
         ("import quorate as q", "import typing\nimport quorate as q"),
     ),
+    "the real isinstance has another name": (
+        "builtins.isinstance",
+        (QUORUM, f"{QUORUM} or is_a(self.n, typing.Union[int, float])"),
+        (IMPORTS, f"{IMPORTS}import typing\nis_a = isinstance\n"),
+    ),
+    "the real isinstance comes from its module": (
+        "builtins.isinstance",
+        (QUORUM, f"{QUORUM} or builtins.isinstance(self.n, typing.Union[int, float])"),
+        (IMPORTS, f"{IMPORTS}import builtins, typing\n"),
+    ),
+    "an alias hides that a hash is asked for": (
+        "inspects data with Key",
+        (QUORUM, f"{QUORUM} or not isinstance(self.heard, Key)"),
+        (IMPORTS, f"{IMPORTS}import typing\nKey = typing.Optional[typing.Hashable]\n"),
+    ),
+    "a protocol asks for a method that only a stand-in has": (
+        "inspects data with Indexed",
+        (QUORUM, f"{QUORUM} or not isinstance(self.heard, Indexed)"),
+        (
+            IMPORTS,
+            f"{IMPORTS}import typing\n@typing.runtime_checkable\n"
+            "class Indexed(typing.Protocol):\n    def __getitem__(self, key): ...\n",
+        ),
+    ),
+    "getattr asks for a method that only a stand-in has": (
+        "inspects data with getattr",
+        (QUORUM, f"{QUORUM} or not getattr(self.heard, '__getitem__', None)"),
+    ),
+    "a formula grows with each message": (
+        "divides a formula in n and f again and again",
+        (START, f"{START}        self.pause = 10 * self.n\n"),
+        (
+            "        match message:\n",
+            "        self.pause += self.pause // 2\n        match message:\n",
+        ),
+    ),
     "a lambda looks at set": (
         "looks at set itself",
         (QUORUM, f"{QUORUM} or is_real()"),
@@ -359,6 +395,8 @@ def test_a_stored_sum_with_a_name_stays_no_process(check, name):
         "isinstance(self.n, typing.Union[int, float])",
         "isinstance(sender, typing.Optional[q.Process])",
         "isinstance(self.heard, typing.Set)",
+        "isinstance(self.heard, set | frozenset)",
+        "isinstance(typing.cast(set[int], self.heard), (list, set))",
     ],
 )
 def test_an_alias_from_typing_knows_a_stand_in(check, test):

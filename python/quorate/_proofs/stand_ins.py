@@ -40,6 +40,9 @@ _NUMERATOR_MAX = 2**50
 #: The largest product of the factors and divisors in a threshold: `NUMBER_MAX` of `formula.rs`.
 _SCALE_MAX = 100_000
 
+#: The most characters of a quotient. Each further division may double them.
+_QUOTIENT_LENGTH_MAX = 1_000
+
 #: The most questions of a step with a log. It is below the prover's limit, which names no line.
 _LOG_QUESTIONS_MAX = 80
 
@@ -326,6 +329,8 @@ class Number:
 
         dividend = self._times(scale)._text()
         quotient = f"{dividend if dividend.isalnum() else f'({dividend})'}/{scale}"
+        if len(quotient) > _QUOTIENT_LENGTH_MAX:
+            dialogue().refuse("divides a formula in n and f again and again; keep a plain number")
         _largest_quotients[quotient] = self._largest()
         return Number({quotient: 1})
 

@@ -9,6 +9,7 @@ import dataclasses
 import enum
 import operator
 import types
+import typing
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
@@ -78,13 +79,38 @@ def structural_test(code: types.CodeType, module: dict[str, Any]) -> str | None:
         meant = getattr(module.get(name), "__name__", None) if name in module else name
         if isinstance(meant, str) and (meant in _STRUCTURAL or meant.startswith("Supports")):
             return meant
+        if _is_structural(module.get(name)):
+            return name
+
+    # Only the name `isinstance` has a stand-in, so the real function must stay out of reach.
+    for instruction, _ in own_instructions(code):
+        name = instruction.argval
+        if instruction.opname in ("LOAD_ATTR", "LOAD_METHOD", "IMPORT_FROM"):
+            if name == "isinstance":
+                return "builtins.isinstance"
+        elif instruction.opname == "LOAD_GLOBAL" and module.get(name) is isinstance:
+            return "builtins.isinstance"
 
     for constant in code.co_consts:
         if isinstance(constant, types.CodeType) and (inner := structural_test(constant, module)):
             return inner
-        if isinstance(constant, str) and constant.startswith("__") and "hasattr" in code.co_names:
-            return "hasattr"
+        if isinstance(constant, str) and constant.startswith("__") and constant != "__name__":
+            for function in "hasattr", "getattr":
+                if function in code.co_names:
+                    return function
     return None
+
+
+def _is_structural(kind: Any) -> bool:
+    """Returns true for a type, or a union with one, whose instances are known by their members."""
+    if typing.get_origin(kind) in (typing.Union, types.UnionType):
+        return any(_is_structural(part) for part in typing.get_args(kind))
+    if type(kind) is tuple:
+        return any(_is_structural(part) for part in kind)
+    kind = typing.get_origin(kind) or kind
+    return isinstance(kind, type) and (
+        kind.__name__ in _STRUCTURAL or vars(kind).get("_is_runtime_protocol", False)
+    )
 
 
 def inspected_builtin(function: types.FunctionType) -> str | None:
@@ -117,7 +143,11 @@ def _harmless_uses(node: ast.AST) -> list[ast.AST]:
     """Returns the parts of a node that are only called, or only serve as a type."""
     match node:
         case ast.Call(ast.Name("isinstance") as called, [_, kind]):
-            return [called, *(kind.elts if isinstance(kind, ast.Tuple) else [kind])]
+            return [called, *_names_of_type(kind)]
+        case ast.Call(ast.Name("cast") | ast.Attribute(_, "cast"), [hint, _]):
+            return list(ast.walk(hint))
+        case ast.Call(ast.Subscript(ast.Name("defaultdict")) as generic, [first, *_]):
+            return [*ast.walk(generic), first]
         case ast.MatchClass(kind):
             return [kind]
         case ast.Call(
@@ -135,6 +165,16 @@ def _harmless_uses(node: ast.AST) -> list[ast.AST]:
         ):
             return list(ast.walk(hint)) if hint else []
     return []
+
+
+def _names_of_type(kind: ast.AST) -> list[ast.AST]:
+    """Returns the alternatives in a tuple or a union of types."""
+    match kind:
+        case ast.Tuple(parts):
+            return [name for part in parts for name in _names_of_type(part)]
+        case ast.BinOp(left, ast.BitOr(), right):
+            return [*_names_of_type(left), *_names_of_type(right)]
+    return [kind]
 
 
 def check_loop(frame: types.FrameType) -> set[str]:
