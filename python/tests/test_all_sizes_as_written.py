@@ -199,6 +199,10 @@ NOT_ANONYMOUS = {
             "        self.pause += self.pause // 2\n        match message:\n",
         ),
     ),
+    "a method that only a stand-in has is named, and not called": (
+        "inspects data with __getitem__",
+        (QUORUM, f"{QUORUM} or not self.heard.__getitem__"),
+    ),
     "a lambda looks at set": (
         "looks at set itself",
         (QUORUM, f"{QUORUM} or is_real()"),

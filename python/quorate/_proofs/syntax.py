@@ -32,6 +32,10 @@ _PLAIN_NODES = (
     *(ast.Tuple, ast.List, ast.Dict, ast.Slice, ast.Add, ast.Sub),
 )
 
+#: Methods that a stand-in may define only to refuse them, while the real object lacks them.
+_METHODS_OF_CONTAINERS = """__getitem__ __setitem__ __delitem__ __contains__ __iter__ __reversed__
+    __len__ __hash__""".split()
+
 #: The function and the abstract classes that look at the members of a type.
 _STRUCTURAL = "is_dataclass Collection Container Hashable Iterable Reversible Sized".split()
 
@@ -79,7 +83,7 @@ def structural_test(code: types.CodeType, module: dict[str, Any]) -> str | None:
         meant = getattr(module.get(name), "__name__", None) if name in module else name
         if isinstance(meant, str) and (meant in _STRUCTURAL or meant.startswith("Supports")):
             return meant
-        if _is_structural(module.get(name)):
+        if name in _METHODS_OF_CONTAINERS or _is_structural(module.get(name)):
             return name
 
     # Only the name `isinstance` has a stand-in, so the real function must stay out of reach.
@@ -128,7 +132,7 @@ def inspected_builtin(function: types.FunctionType) -> str | None:
     elif code.co_name == "<lambda>" and replaced.intersection(code.co_names):
         # Several lambdas may begin in one line, so all of those are read.
         lambdas = source_of(code).lambdas_at(code.co_firstlineno)
-        nodes = [node for one in lambdas for node in ast.walk(one)]
+        nodes = [node for expression in lambdas for node in ast.walk(expression)]
     else:
         return None
 
