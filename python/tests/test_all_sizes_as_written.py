@@ -174,12 +174,12 @@ NOT_ANONYMOUS = {
         (IMPORTS, f"{IMPORTS}import builtins, typing\n"),
     ),
     "an alias hides that a hash is asked for": (
-        "inspects data with Key",
+        "uses collections.abc.Hashable",
         (QUORUM, f"{QUORUM} or not isinstance(self.heard, Key)"),
         (IMPORTS, f"{IMPORTS}import typing\nKey = typing.Optional[typing.Hashable]\n"),
     ),
     "a protocol asks for a method that only a stand-in has": (
-        "inspects data with Indexed",
+        "uses Indexed",
         (QUORUM, f"{QUORUM} or not isinstance(self.heard, Indexed)"),
         (
             IMPORTS,
@@ -188,7 +188,7 @@ NOT_ANONYMOUS = {
         ),
     ),
     "getattr asks for a method that only a stand-in has": (
-        "inspects data with getattr",
+        "inspects data with __getitem__",
         (QUORUM, f"{QUORUM} or not getattr(self.heard, '__getitem__', None)"),
     ),
     "a formula grows with each message": (
@@ -202,6 +202,44 @@ NOT_ANONYMOUS = {
     "a method that only a stand-in has is named, and not called": (
         "inspects data with __getitem__",
         (QUORUM, f"{QUORUM} or not self.heard.__getitem__"),
+    ),
+    "a special name is a constant of the module": (
+        "inspects data with __hash__",
+        (QUORUM, f"{QUORUM} or not getattr(self.heard, NAME)"),
+        (IMPORTS, f"{IMPORTS}NAME = '__hash__'\n"),
+    ),
+    "a pattern asks for a special name": (
+        "inspects data with __hash__",
+        then("match self.heard:", "    case object(__hash__=None): self.decide(self.wish)"),
+    ),
+    "the real type comes from its module": (
+        "uses builtins.type",
+        (QUORUM, f"{QUORUM} or builtins.type(self.n) == int"),
+        (IMPORTS, f"{IMPORTS}import builtins\n"),
+    ),
+    "a library counts references": (
+        "uses sys.getrefcount",
+        (QUORUM, f"{QUORUM} or sys.getrefcount(self.n) > 9"),
+        (IMPORTS, f"{IMPORTS}import sys\n"),
+    ),
+    "a library calls a function only for a stand-in": (
+        "uses json.dumps",
+        (QUORUM, f"{QUORUM} or ENCODE[0](self.n) != 'null'"),
+        (
+            IMPORTS,
+            f"{IMPORTS}import functools, json\n"
+            "ENCODE = [functools.partial(json.dumps, default=lambda _: None)]\n",
+        ),
+    ),
+    "a metaclass answers isinstance": (
+        "uses Whole",
+        (QUORUM, f"{QUORUM} or isinstance(self.n, Whole)"),
+        (
+            IMPORTS,
+            f"{IMPORTS}class Exact(type):\n"
+            "    def __instancecheck__(cls, thing): return type(thing) is int\n"
+            "class Whole(metaclass=Exact): pass\n",
+        ),
     ),
     "a lambda looks at set": (
         "looks at set itself",
@@ -410,6 +448,58 @@ def test_an_alias_from_typing_knows_a_stand_in(check, test):
         require="agreement",
     )
     assert verdict.proved, verdict
+
+
+LIBRARIES = """
+import abc, collections, dataclasses, enum, functools, heapq, logging, math, operator, sys, typing
+from collections.abc import Mapping
+
+log = logging.getLogger(__name__)
+BY_BALLOT = operator.itemgetter(0)
+LOOK_UP = {"one": 1}.get
+Name = typing.NewType("Name", str)
+
+class Shape(typing.Protocol):
+    def area(self): ...
+
+class Base(abc.ABC):
+    @abc.abstractmethod
+    def area(self): ...
+
+@functools.total_ordering
+@dataclasses.dataclass(frozen=True, slots=True)
+class Square(Base, Shape):
+    side: int = 1
+    def __post_init__(self): assert self.side
+    def __lt__(self, other): return self.side < other.side
+    @property
+    def area(self): return self.side**2
+    @staticmethod
+    def unit(): return Square()
+
+class Pair(typing.NamedTuple):
+    left: int = 0
+
+class Colour(enum.IntEnum):
+    RED = enum.auto()
+
+@functools.singledispatch
+def size(thing): return 0
+
+def ordinary():
+    log.debug("%s", Colour.RED.name)
+    print(end="", file=sys.stderr)
+    parts = dataclasses.replace(Square.unit(), side=2), Pair()._replace()
+    heapq.heapify([math.ceil(0.5), LOOK_UP(Name("one")), size(parts), BY_BALLOT([1])])
+    return isinstance(collections.OrderedDict(), Mapping) and getattr(parts[0], "area", None)
+"""
+
+
+def test_the_usual_libraries_are_no_reflection(check):
+    verdict = check(
+        (IMPORTS, IMPORTS + LIBRARIES), (QUORUM, f"{QUORUM} and ordinary()"), require="agreement"
+    )
+    assert verdict.proved and "for all n" in in_one_line(verdict), verdict
 
 
 def test_a_negative_zero_keeps_its_sign(check):

@@ -157,7 +157,7 @@ REFUSED = {
     ),
     "a test for a dataclass": (
         (FOLLOWS, lines(2, "import dataclasses", "assert dataclasses.is_dataclass(entries)")),
-        "inspects data with is_dataclass",
+        "uses dataclasses, which may inspect data",
     ),
     "a test for a member": ((FOLLOWS, "hasattr(entries, '__reversed__')"), "inspects"),
     "another problem": (

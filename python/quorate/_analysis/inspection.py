@@ -246,6 +246,9 @@ class Inspection:
         self.module_members: list[tuple[str, Any]] = []
         #: The name and the value of each global, class attribute and function that code can reach.
         self.named: list[tuple[str, Any]] = []
+        #: Each object that code can reach, with one use for each way to it. A library's is among
+        #: them, but not its parts.
+        self.reached: list[tuple[Any, Use]] = []
         #: The user's functions that are an `async def`.
         self.coroutines: list[Any] = []
         #: The user's functions with a cache, such as `functools.cache`, that replayed code uses.
@@ -322,16 +325,17 @@ class Inspection:
         if file != "<string>" or is_generated(function):
             return self.is_own(file)
         # A library that generates a function gives it the name of one of its modules.
-        return file in self.files or self._is_own_module(str(function.__module__))
+        return file in self.files or self.is_own_module(str(function.__module__))
 
-    def _is_own_module(self, name: str) -> bool:
+    def is_own_module(self, name: str) -> bool:
+        """Returns true for the name of a module of the user."""
         if name.partition(".")[0] in sys.stdlib_module_names:
             return False
         return self.is_own(getattr(sys.modules.get(name), "__file__", None) or "")
 
     def is_own_class(self, cls: type) -> bool:
         """Returns true for a class of the user, and false for one of Python or of a library."""
-        return self._is_own_module(cls.__module__)
+        return self.is_own_module(cls.__module__)
 
     def user_frames(self, error: BaseException) -> list[traceback.FrameSummary]:
         """Returns the frames of an exception that are in the user's code, the innermost last."""
@@ -374,7 +378,7 @@ class Inspection:
 
     @functools.cached_property
     def _imported(self) -> Imports:
-        return Imports(self.classes, self.functions, self._is_own_module, self.sources)
+        return Imports(self.classes, self.functions, self.is_own_module, self.sources)
 
     def drawn_at_import(self) -> list[Drawn]:
         """Returns the variables that code can reach, and whose values an import has drawn."""
@@ -456,6 +460,8 @@ class Inspection:
 
     def _visit(self, thing: object, use: Use) -> _Parts:
         """Examines an object that a handler can reach, once, and yields all that it refers to."""
+        self.reached.append((thing, use))
+
         # The first value of a durable attribute is frozen, so each process gets its own copy.
         if id(thing) in self._visited or isinstance(thing, int | str | None | Durable):
             return
@@ -499,7 +505,7 @@ class Inspection:
             message = f"All replays would share the database of {use.name}."
             raise ProtocolError(f"{message} Give q.role a function that connects.", use.place)
 
-        if self._is_own_module(cls.__module__) or cls in _NAMESPACES:
+        if self.is_own_module(cls.__module__) or cls in _NAMESPACES:
             yield cls, use
             yield getattr(thing, "__dict__", None), use
             self.fields += getattr(thing, "__dict__", {}).items()
@@ -530,6 +536,10 @@ class Inspection:
         elif isinstance(thing, functools.singledispatchmethod):
             yield thing.dispatcher, use
 
+        elif inspect.isbuiltin(thing) and inspect.ismodule(thing.__self__):
+            # A function such as `len` counts as a method of its module, but uses no other member.
+            return
+
         elif callable(thing) or isinstance(thing, _DESCRIPTORS):
             # A bound method, a property or a partial function leads on to the user's code.
             for name in ("__wrapped__", "__func__", "__self__", "fget", "fset", "func", "args"):
@@ -559,7 +569,7 @@ class Inspection:
         """Visits the methods and the class attributes of each of the user's bases of a class."""
         for base in cls.__mro__:
             self.may_do_io |= _may_do_io(base.__module__)
-            if base in self._bases or not self._is_own_module(base.__module__):
+            if base in self._bases or not self.is_own_module(base.__module__):
                 continue
             self._bases.add(base)
             self.classes.append(base)
@@ -650,7 +660,7 @@ class Inspection:
         """Returns true unless a module is Python's, ours, a test tool's or the user's."""
         package = module.partition(".")[0]
         is_of_python = package in sys.stdlib_module_names or package in (PACKAGE, "None")
-        return not (is_of_python or package in TEST_TOOLS or self._is_own_module(module))
+        return not (is_of_python or package in TEST_TOOLS or self.is_own_module(module))
 
     def _visit_function(self, function: types.FunctionType, use: Use) -> _Parts:
         """Visits what a function wraps. If it is the user's, visits its defaults and its code."""
@@ -789,14 +799,14 @@ class Inspection:
     def _visit_whole_module(self, module: types.ModuleType, use: Use) -> _Parts:
         """Visits all of a module that goes into a variable, because its uses are not followed."""
         name = module.__name__
-        if not self._is_own_module(name):
+        if not self.is_own_module(name):
             return
         self._watch_module(module, use)
 
         for key, thing in list(vars(module).items()):
             use_of_member = use._replace(name=f"{name}.{key}")
             if isinstance(thing, types.ModuleType):
-                if self._is_own_module(thing.__name__):
+                if self.is_own_module(thing.__name__):
                     self._inner_modules.append((key, thing, use_of_member))
             elif not key.startswith("__"):
                 self.module_members.append((key, thing))
@@ -810,7 +820,7 @@ class Inspection:
                 yield thing, use._replace(name=f"the global {key}")
 
     def _watch_module(self, module: types.ModuleType, use: Use) -> None:
-        if id(vars(module)) not in self._watched and self._is_own_module(module.__name__):
+        if id(vars(module)) not in self._watched and self.is_own_module(module.__name__):
             self._watch_namespace(module, use)
 
     def _visit_use(
@@ -826,8 +836,10 @@ class Inspection:
         self._refuse_forbidden(thing, use)
         if isinstance(thing, types.ModuleType) and is_receiver:
             self._watch_module(thing, use)
-        elif within is None or self._is_own_module(within.__name__):
+        elif within is None or self.is_own_module(within.__name__):
             yield thing, use
+        else:
+            self.reached.append((thing, use))
 
 
 def _refuse_stream(thing: object, use: Use) -> None:

@@ -27,8 +27,8 @@ from quorate._proofs.claims import OneLeader, claims_of
 from quorate._proofs.indices import Index, Sort
 from quorate._proofs.logs import NEEDS_LOG_PROBLEM, Chain, Table
 from quorate._proofs.patterns import UNSET, Envelope
+from quorate._proofs.reflection import reflection
 from quorate._proofs.stand_ins import ME, SENDER, Dialogue, Interrupted, Name, Number, dialogue
-from quorate._proofs.syntax import inspected_builtin, line_of_identity_test, structural_test
 from quorate._proofs.voters import Voters, length, number_of
 from quorate._source.bytecode import instructions
 from quorate._source.places import shown
@@ -65,14 +65,8 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
                 why = "which may keep state out of sight; use a property"
                 return f"self.{name} is a descriptor, {why}"
 
-    for function in design.inspection.functions:
-        line = line_of_identity_test(function.__code__, function.__globals__)
-        if line:
-            return f"line {line} compares two objects by their identity; write =="
-        if test := structural_test(function.__code__, function.__globals__):
-            return f"{function.__name__} inspects data with {test}; test for a class of your own"
-        if builtin := inspected_builtin(function):
-            return f"{function.__name__} looks at {builtin} itself; only call it"
+    if clause := reflection(design.inspection):
+        return clause
 
     try:
         return Machine(design, values, settings)

@@ -3,13 +3,9 @@
 from __future__ import annotations
 
 import ast
-import builtins
 import contextlib
 import dataclasses
-import enum
-import operator
 import types
-import typing
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
@@ -20,7 +16,6 @@ from quorate._source.files_and_cells import (
     Definition,
     MissingSource,
     definition_of,
-    source_of,
     source_of_file,
 )
 
@@ -31,154 +26,6 @@ _PLAIN_NODES = (
     *(ast.Name, ast.Constant, ast.Attribute, ast.Load, ast.keyword),
     *(ast.Tuple, ast.List, ast.Dict, ast.Slice, ast.Add, ast.Sub),
 )
-
-#: Methods that a stand-in may define only to refuse them, while the real object lacks them.
-_METHODS_OF_CONTAINERS = """__getitem__ __setitem__ __delitem__ __contains__ __iter__ __reversed__
-    __len__ __hash__""".split()
-
-#: The function and the abstract classes that look at the members of a type.
-_STRUCTURAL = "is_dataclass Collection Container Hashable Iterable Reversible Sized".split()
-
-
-def line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int | None:
-    """Returns a line that may test the identity of a name or a size, which no stand-in notices."""
-    # The object that was loaded last, if that is known. An `int` stands for an unknown one.
-    loaded: Any = 0
-    operation = ""
-    for instruction, (_, line) in own_instructions(code):
-        previous, operation, operand = operation, instruction.opname, instruction.argval
-        if instruction.is_jump_target:
-            # The other branch of a conditional expression may have loaded anything.
-            loaded = 0
-        if operation == "IS_OP" and type(loaded) is not bool and isinstance(loaded, int):
-            if not isinstance(loaded, enum.Enum):
-                return line
-
-        if operation == "LOAD_COMMON_CONSTANT" and previous == "COPY":
-            # From 3.14 on, this is the hidden test that `all` or `any` is the built-in function.
-            loaded = None
-        elif operation in ("LOAD_CONST", "LOAD_COMMON_CONSTANT"):
-            loaded = operand
-        elif operation == "LOAD_GLOBAL":
-            loaded = module.get(operand, getattr(builtins, operand, 0))
-        elif operation in ("LOAD_ATTR", "LOAD_METHOD") and isinstance(
-            loaded, type | types.ModuleType
-        ):
-            loaded = getattr(loaded, operand, 0)
-        else:
-            loaded = 0
-        if any(loaded is function for function in (id, operator.is_, operator.is_not)):
-            return line
-
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
-            if inner := line_of_identity_test(constant, module):
-                return inner
-    return None
-
-
-def structural_test(code: types.CodeType, module: dict[str, Any]) -> str | None:
-    """Returns a name by which code may ask which members an object has. Stand-ins have others."""
-    for name in code.co_names:
-        meant = getattr(module.get(name), "__name__", None) if name in module else name
-        if isinstance(meant, str) and (meant in _STRUCTURAL or meant.startswith("Supports")):
-            return meant
-        if name in _METHODS_OF_CONTAINERS or _is_structural(module.get(name)):
-            return name
-
-    # Only the name `isinstance` has a stand-in, so the real function must stay out of reach.
-    for instruction, _ in own_instructions(code):
-        name = instruction.argval
-        if instruction.opname in ("LOAD_ATTR", "LOAD_METHOD", "IMPORT_FROM"):
-            if name == "isinstance":
-                return "builtins.isinstance"
-        elif instruction.opname == "LOAD_GLOBAL" and module.get(name) is isinstance:
-            return "builtins.isinstance"
-
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType) and (inner := structural_test(constant, module)):
-            return inner
-        if isinstance(constant, str) and constant.startswith("__") and constant != "__name__":
-            for function in "hasattr", "getattr":
-                if function in code.co_names:
-                    return function
-    return None
-
-
-def _is_structural(kind: Any) -> bool:
-    """Returns true for a type, or a union with one, whose instances are known by their members."""
-    if typing.get_origin(kind) in (typing.Union, types.UnionType):
-        return any(_is_structural(part) for part in typing.get_args(kind))
-    if type(kind) is tuple:
-        return any(_is_structural(part) for part in kind)
-    kind = typing.get_origin(kind) or kind
-    return isinstance(kind, type) and (
-        kind.__name__ in _STRUCTURAL or vars(kind).get("_is_runtime_protocol", False)
-    )
-
-
-def inspected_builtin(function: types.FunctionType) -> str | None:
-    """Returns a built-in name, such as `set`, if code may look at the stand-in that replaces it."""
-    try:
-        definition = definition_of(function)
-    except MissingSource:
-        # Such a class gets no proof in any case (decision 0088).
-        return None
-
-    code = function.__code__
-    replaced = {"set", "len", "range", "isinstance"} - {*function.__globals__, *code.co_varnames}
-    if definition is not None:
-        nodes = list(ast.walk(definition))
-    elif code.co_name == "<lambda>" and replaced.intersection(code.co_names):
-        # Several lambdas may begin in one line, so all of those are read.
-        lambdas = source_of(code).lambdas_at(code.co_firstlineno)
-        nodes = [node for expression in lambdas for node in ast.walk(expression)]
-    else:
-        return None
-
-    harmless = {used for node in nodes for used in _harmless_uses(node)}
-    for node in nodes:
-        if isinstance(node, ast.Name) and node.id in replaced and node not in harmless:
-            return node.id
-    return None
-
-
-def _harmless_uses(node: ast.AST) -> list[ast.AST]:
-    """Returns the parts of a node that are only called, or only serve as a type."""
-    match node:
-        case ast.Call(ast.Name("isinstance") as called, [_, kind]):
-            return [called, *_names_of_type(kind)]
-        case ast.Call(ast.Name("cast") | ast.Attribute(_, "cast"), [hint, _]):
-            return list(ast.walk(hint))
-        case ast.Call(ast.Subscript(ast.Name("defaultdict")) as generic, [first, *_]):
-            return [*ast.walk(generic), first]
-        case ast.MatchClass(kind):
-            return [kind]
-        case ast.Call(
-            ast.Name("defaultdict" | "map") | ast.Attribute(_, "defaultdict"), [first, *_]
-        ):
-            return [first]
-        case ast.Call(ast.Subscript(called)) | ast.Call(called):
-            return [called]
-        case ast.keyword("key" | "default_factory", called):
-            return [called]
-        case (
-            ast.AnnAssign(annotation=hint)
-            | ast.arg(annotation=hint)
-            | ast.FunctionDef(returns=hint)
-        ):
-            return list(ast.walk(hint)) if hint else []
-    return []
-
-
-def _names_of_type(kind: ast.AST) -> list[ast.AST]:
-    """Returns the alternatives in a tuple or a union of types."""
-    match kind:
-        case ast.Tuple(parts):
-            return [name for part in parts for name in _names_of_type(part)]
-        case ast.BinOp(left, ast.BitOr(), right):
-            return [*_names_of_type(left), *_names_of_type(right)]
-    return [kind]
 
 
 def check_loop(frame: types.FrameType) -> set[str]:
