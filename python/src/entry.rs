@@ -161,9 +161,9 @@ where
 /// Returns the entry of a `Subject` of `_check/subject.py`.
 pub(crate) fn entry(
     session: &Arc<Session>,
-    subject: &Bound<'_, PyAny>,
+    in_python: &Bound<'_, PyAny>,
 ) -> PyResult<CatalogueEntry> {
-    let described = subject.call_method0("description")?;
+    let described = in_python.call_method0("description")?;
     let properties = described.get_item("properties")?.extract()?;
     let extract: Option<Py<PyAny>> = described.get_item("automaton")?.extract()?;
     let anonymous: Option<Py<PyAny>> = described.get_item("anonymous")?.extract()?;
@@ -190,6 +190,12 @@ pub(crate) fn entry(
     };
 
     let mut entry = make(&subject, properties);
+    for standard in &entry.descriptor.requirements {
+        if entry.invariants.iter().any(|invariant| invariant.name == standard.name) {
+            in_python.call_method1("refuse_standard_name", (standard.name,))?;
+        }
+    }
+
     entry.code_points = declaration.code_points.iter().map(Point::to_catalogue).collect();
     entry.guarantees = declaration.guarantees.iter().cloned().collect();
     entry.descriptor.signed = declaration.is_signed;

@@ -5,6 +5,8 @@
 //! only copy and compare names, and see neither n nor f. The prover reaches them through a
 //! *machine*. A failed proof is no violation.
 
+use std::time::Instant;
+
 use quorate_all_sizes::marked::certificate::{Certificate, TERMINATION};
 use quorate_all_sizes::marked::{self, Obstacle, Proof, Prover};
 use quorate_all_sizes::{FaultKind, Lemma, Sizes, Theorem};
@@ -47,12 +49,19 @@ fn machine(experiment: &Experiment) -> std::result::Result<Box<dyn Machine>, Str
     (code.machine)(&experiment.setup(), experiment.mutation(), |work| catch_panics::contain(work))
 }
 
-/// Checks a certificate against the handlers of an experiment. Returns the number of its rules.
-fn verify(
+/// Checks a certificate against the handlers of an experiment. Returns the number of its rules, or
+/// `None` if the time is up first.
+fn verify_in_time(
     experiment: &Experiment,
     certificate: &Certificate,
-) -> std::result::Result<usize, String> {
-    marked::verify(certificate, &mut *machine(experiment)?)
+) -> Option<std::result::Result<usize, String>> {
+    let mut machine = match machine(experiment) {
+        Ok(machine) => machine,
+        Err(why) => return Some(Err(why)),
+    };
+    let end = experiment.overdue_at();
+    let is_overdue = move || end.is_some_and(|end| Instant::now() >= end);
+    marked::verify_until(certificate, &mut *machine, is_overdue)
 }
 
 /// Checks the certificate of a file. Returns its theorem, and the number of its rules.
@@ -88,7 +97,7 @@ pub(crate) fn verify_with_ballots(
         }
     }
 
-    let rules = verify(experiment, &certificate)?;
+    let rules = marked::verify(&certificate, &mut *machine(experiment)?)?;
     Ok((certificate.theorem, rules))
 }
 
@@ -291,10 +300,11 @@ impl<'a> Attempt<'a> {
 
         let mut notes = Vec::new();
         if !proved.is_empty() {
-            match verify(experiment, &proof.certificate) {
-                Ok(rules) => notes.push(Note::VerifiedRules { states: proof.states, rules }),
+            match verify_in_time(experiment, &proof.certificate) {
+                Some(Ok(rules)) => notes.push(Note::VerifiedRules { states: proof.states, rules }),
+                None => return self.evidence_of_obstacle(Obstacle::Budget),
                 // Handlers that do not repeat themselves have that effect, and so has a defect.
-                Err(why) => {
+                Some(Err(why)) => {
                     let why = format!("the verifier refuses the proof that was found: {why}");
                     return self.refusal(Some(&why));
                 }
@@ -368,7 +378,7 @@ impl<'a> Attempt<'a> {
         let mut certificate = prover.prove_within(sizes, &[]).ok()?.certificate;
         certificate.theorem.requirements.retain(|name| self.is_needed(name));
         let is_proved = self.are_all(&certificate.theorem.requirements)
-            && verify(self.experiment, &certificate).is_ok();
+            && matches!(verify_in_time(self.experiment, &certificate), Some(Ok(_)));
         is_proved.then_some(sizes)
     }
 }

@@ -19,7 +19,7 @@ use crate::all_sizes::question::AllSizesQuestion;
 use crate::all_sizes::{ballots, certificate_file, thresholds};
 use crate::error::{Error, Result, refuse};
 use crate::evidence::{Evidence, Stop};
-use crate::experiment::{Experiment, OPEN_THRESHOLD, Required};
+use crate::experiment::{Experiment, OPEN_THRESHOLD};
 use crate::note::Note;
 use crate::question::{Files, Question, Size};
 use crate::work::Work;
@@ -45,9 +45,7 @@ pub(crate) fn prove(experiment: &Experiment, work: Option<Work>) -> Result<Evide
 
     // A protocol with ballots may have an automaton too, which knows only its quorums.
     let named = &experiment.question.subject.require;
-    let is_on_quorums = experiment.code.symbolic.is_some()
-        && !named.is_empty()
-        && named.iter().all(|name| Required::is_on_quorums(name));
+    let is_on_quorums = named.iter().any(|name| experiment.is_on_quorums(name));
     if experiment.code.anonymous.is_some() && !is_on_quorums {
         return ballots::prove(experiment, sizes, fallback, work);
     }

@@ -158,7 +158,7 @@ fn quorum_requirements(experiment: &Experiment, automaton: &Automaton) -> Vec<Re
         if named.is_empty() {
             matches!(automaton.body, Body::Quorums(_))
         } else {
-            named.iter().any(|given| given == required.name)
+            named.iter().any(|given| given == required.name && experiment.is_on_quorums(given))
         }
     };
     QUORUM_REQUIREMENTS.into_iter().filter(is_asked).collect()

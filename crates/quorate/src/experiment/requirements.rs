@@ -230,6 +230,16 @@ impl Experiment {
         Ok(Selection { monitors, required, left_out })
     }
 
+    /// Returns true if a name stands for one of the [`QUORUM_REQUIREMENTS`] in this question. Only
+    /// the proof with an automaton knows those, and an invariant of the user may have such a name.
+    pub(crate) fn is_on_quorums(&self, name: &str) -> bool {
+        self.task == Task::AllSizes
+            && self.code.symbolic.is_some()
+            && Required::is_on_quorums(name)
+            && self.invariants.iter().all(|invariant| invariant.name != name)
+            && self.descriptor.requirements.iter().all(|requirement| requirement.name != name)
+    }
+
     /// Returns the requirements that the question names, each once.
     fn select_named(
         &self,
@@ -241,7 +251,14 @@ impl Experiment {
             if self.capabilities.contains_panics() && is_no_panic(name) {
                 continue;
             }
-            if self.task == Task::AllSizes && Required::is_on_quorums(name) {
+            // The prover adds those about quorums, and its proof with ballots would ignore them.
+            if self.is_on_quorums(name) {
+                let named = &self.question.subject.require;
+                let other = named.iter().find(|other| !self.is_on_quorums(other));
+                if let Some(other) = other.filter(|_| self.code.anonymous.is_some()) {
+                    refuse!("require" =>
+                        "{name} and {other} have different proofs: ask for one at a time");
+                }
                 continue;
             }
 

@@ -376,7 +376,7 @@ fn a_few_runs(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()> {
         return Ok(());
     }
     // No run judges the size of quorums.
-    if asked.question.subject.require.iter().any(|name| Required::is_on_quorums(name)) {
+    if asked.question.subject.require.iter().any(|name| asked.is_on_quorums(name)) {
         return Ok(());
     }
 

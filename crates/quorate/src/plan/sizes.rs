@@ -12,7 +12,7 @@ use super::theorem::{self, work_of_prover};
 use crate::engine::Engine;
 use crate::error::{Result, refuse};
 use crate::evidence::Evidence;
-use crate::experiment::{Experiment, Required};
+use crate::experiment::Experiment;
 use crate::note::Note;
 use crate::question::{Files, Question};
 
@@ -134,7 +134,7 @@ fn usual_check(asked: &Experiment, theorem: &Evidence) -> Result<Option<Experime
 
     let named = &mut question.subject.require;
     if !named.is_empty() {
-        named.retain(|name| !Required::is_on_quorums(name));
+        named.retain(|name| !asked.is_on_quorums(name));
         if named.is_empty() {
             return Ok(None);
         }

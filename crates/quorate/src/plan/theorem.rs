@@ -110,7 +110,8 @@ pub(super) fn prove(scheduler: &mut Scheduler, asked: &Experiment) -> Result<()>
     // The later stages take over what is not proved, so the prover's reasons are of no interest.
     // But what is suspect stays open until some run has exercised it.
     theorem.findings.retain(|found @ (required, finding)| {
-        (finding.holds() || is_suspect(found)) && !Required::is_on_quorums(required.name)
+        let is_on_quorums = Required::is_on_quorums(required.name) && !required.is_own;
+        (finding.holds() || is_suspect(found)) && !is_on_quorums
     });
     theorem.stopped = theorem.stopped.filter(|stop| *stop != Stop::States);
     if theorem.findings.iter().any(|(required, found)| found.holds() && !is_no_panic(required.name))
@@ -139,7 +140,7 @@ pub(super) fn with_settings_of_proof(asked: &Experiment) -> Result<Experiment> {
 
     let named = &mut question.subject.require;
     if !named.is_empty() {
-        named.retain(|name| name != TERMINATION && !Required::is_on_quorums(name));
+        named.retain(|name| name != TERMINATION && !asked.is_on_quorums(name));
         if named.is_empty() {
             return Ok(asked.clone());
         }

@@ -1,5 +1,7 @@
 //! Multi-Paxos, Zab and Chandra-Toueg are proved for every n, and their wrong variants are not.
 
+use std::cell::Cell;
+use std::rc::Rc;
 use std::sync::Arc;
 
 use quorate::Result;
@@ -372,6 +374,42 @@ fn the_quorums_of_a_port_can_be_asked_for_alone() -> Result<()> {
         quorate::check(catalogue(), &question.all_sizes())?.assert_proved();
     }
     Ok(())
+}
+
+/// The proof with ballots once ignored such a requirement, and the verdict was "proved".
+#[test]
+fn a_requirement_on_quorums_is_refused_where_no_proof_would_judge_it() {
+    let of = |name| Question::default().protocol(name).all_sizes().require("quorum-intersection");
+    for (question, reason) in [
+        (of("paxos"), "quorum-intersection"),
+        (of("zab").require("log-agreement"), "ask for one at a time"),
+    ] {
+        let error = quorate::check(catalogue(), &question).expect_err("it is refused").to_string();
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+#[test]
+fn a_verifier_that_is_stopped_at_any_point_has_no_result() {
+    let code = AnonymousCode::of::<Voting<Server>>();
+    let new_machine = || machine(&code, ("variant", ""), Mutation::None);
+    let theorem = theorem("log-agreement", true);
+    let proof = Prover::new(&mut *new_machine(), 1, theorem, &|_| false).prove(&[]);
+    let certificate = proof.expect("nothing stops the prover").certificate;
+
+    let polls = Rc::new(Cell::new(0));
+    let verify_with = |polls_max: u64| {
+        let counted = Rc::clone(&polls);
+        counted.set(0);
+        let must_stop = move || counted.replace(counted.get() + 1) == polls_max;
+        marked::verify_until(&certificate, &mut *new_machine(), must_stop)
+    };
+
+    assert!(matches!(verify_with(u64::MAX), Some(Ok(_))));
+    let all = polls.get();
+    for polls_max in [0, all - 10, all - 1] {
+        assert_eq!(verify_with(polls_max), None, "{polls_max} of {all}");
+    }
 }
 
 #[test]

@@ -39,4 +39,4 @@ mod worlds;
 use quorate_threshold::voting::machine::Few;
 
 pub use self::prover::{Obstacle, Proof, Prover, is_covered};
-pub use self::verify::verify;
+pub use self::verify::{verify, verify_until};

@@ -154,7 +154,11 @@ pub(super) fn explore(
         }
     }
 
-    loop {
+    for turn in 0_u64.. {
+        if turn % 256 == 0 && (rules.must_stop)() {
+            return;
+        }
+
         if let Some((node, arrow)) = search.retries.pop() {
             search.attempt(node, arrow);
         } else if let Some((node, is_new)) = search.queue.pop_front() {

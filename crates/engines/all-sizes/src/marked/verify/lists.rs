@@ -24,6 +24,7 @@ pub(super) fn build(
     certificate: &Certificate,
     machine: &mut dyn Machine,
     facts: Vec<ThresholdFact>,
+    must_stop: Box<dyn Fn() -> bool>,
 ) -> Result<Rules, String> {
     let homeless = certificate.parts.len();
     if homeless == 0 {
@@ -54,6 +55,7 @@ pub(super) fn build(
         has_leaders: false,
         has_log: machine.has_log(),
         has_vote_without_ballot: false,
+        must_stop,
     };
     let mut builder = Builder {
         certificate,
@@ -74,6 +76,9 @@ pub(super) fn build(
     }
     while !builder.jobs.is_empty() {
         while let Some((state, trigger)) = builder.jobs.pop() {
+            if (builder.rules.must_stop)() {
+                return Err("the verifier was told to stop".into());
+            }
             builder.run(state, trigger)?;
         }
         builder.plan_stale_jobs();

@@ -21,6 +21,9 @@ mod step;
 mod termination;
 mod voters;
 
+use std::cell::Cell;
+use std::rc::Rc;
+
 use quorate_threshold::ThresholdFact;
 use quorate_threshold::theorem::FaultKind;
 use quorate_threshold::voting::machine::{Claim, Machine};
@@ -38,6 +41,32 @@ use super::certificate::{
 /// # Errors
 /// A sentence that says why the certificate is refused. No certificate causes a panic.
 pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<usize, String> {
+    check(certificate, machine, Box::new(|| false))
+}
+
+/// Does what [`verify`] does, but has no result if it is told to stop.
+pub fn verify_until(
+    certificate: &Certificate,
+    machine: &mut dyn Machine,
+    must_stop: impl Fn() -> bool + 'static,
+) -> Option<Result<usize, String>> {
+    let was_told = Rc::new(Cell::new(false));
+    let noted = Rc::clone(&was_told);
+    let must_stop = move || {
+        noted.set(noted.get() || must_stop());
+        noted.get()
+    };
+
+    // A closure that is cut short lacks steps, so what is concluded from it counts for nothing.
+    let result = check(certificate, machine, Box::new(must_stop));
+    (!was_told.get()).then_some(result)
+}
+
+fn check(
+    certificate: &Certificate,
+    machine: &mut dyn Machine,
+    must_stop: Box<dyn Fn() -> bool>,
+) -> Result<usize, String> {
     let theorem = &certificate.theorem;
     if theorem.faults == FaultKind::Byzantine {
         return Err("a marked quorum proves nothing about Byzantine faults".into());
@@ -75,7 +104,7 @@ pub fn verify(certificate: &Certificate, machine: &mut dyn Machine) -> Result<us
     let claims = |names: &[&str]| standard.iter().any(|name| names.contains(name));
 
     let facts = checked_facts(certificate)?;
-    let mut rules = lists::build(certificate, machine, facts)?;
+    let mut rules = lists::build(certificate, machine, facts, must_stop)?;
     let rule_count = rules.arrows.iter().map(Vec::len).sum();
     if has_log {
         merging::merge_arrows(&mut rules);

@@ -265,6 +265,9 @@ pub(super) struct Rules {
     pub(super) has_log: bool,
     /// True if some move reports a vote in the default ballot, which c never is.
     pub(super) has_vote_without_ballot: bool,
+
+    /// Once this has returned true, a search may end early, and the result is thrown away.
+    pub(super) must_stop: Box<dyn Fn() -> bool>,
 }
 
 impl Rules {
