@@ -213,7 +213,7 @@ NOT_ANONYMOUS = {
         then("match self.heard:", "    case object(__hash__=None): self.decide(self.wish)"),
     ),
     "the real type comes from its module": (
-        "uses builtins.type",
+        "uses type, which",
         (QUORUM, f"{QUORUM} or builtins.type(self.n) == int"),
         (IMPORTS, f"{IMPORTS}import builtins\n"),
     ),
@@ -240,6 +240,25 @@ NOT_ANONYMOUS = {
             "    def __instancecheck__(cls, thing): return type(thing) is int\n"
             "class Whole(metaclass=Exact): pass\n",
         ),
+    ),
+    "an error names a type": (
+        "uses type, which may inspect data",
+        then("assert self.mine, type(self.mine).__name__"),
+    ),
+    "a name is logged": ("into text", then('f"{self.me} asks"')),
+    "an enum names the timer that its text cancels": (
+        "names a timer by data",
+        (IMPORTS, f"{IMPORTS}import enum\nclass Timer(str, enum.Enum):\n    LATE = 'late'\n"),
+        then("self.set_timer(Timer.LATE, ms=60)", "self.cancel_timer('late')"),
+    ),
+    "a set of the module decides what comes first": (
+        "order of a set",
+        (IMPORTS, f"{IMPORTS}SOURCES = {{'own', 'reported'}}\n"),
+        then("for source in SOURCES: break"),
+    ),
+    "a local set decides what comes first": (
+        "order of a set",
+        then("sources = {'own', 'reported'} - {'none'}", "first = next(iter(sources))"),
     ),
     "a lambda looks at set": (
         "looks at set itself",
@@ -458,6 +477,16 @@ log = logging.getLogger(__name__)
 BY_BALLOT = operator.itemgetter(0)
 LOOK_UP = {"one": 1}.get
 Name = typing.NewType("Name", str)
+KINDS = frozenset({"one", "two"})
+T = typing.TypeVar("T")
+
+@dataclasses.dataclass(frozen=True, order=True)
+class Vote(abc.ABC, typing.Generic[T]):
+    ballot: q.Ballot
+    value: T
+
+class Timer(str, enum.Enum):
+    RETRY = "retry"
 
 class Shape(typing.Protocol):
     def area(self): ...
@@ -488,7 +517,9 @@ def size(thing): return 0
 
 def ordinary():
     log.debug("%s", Colour.RED.name)
-    print(end="", file=sys.stderr)
+    print("______"[:0], end="", file=sys.stderr)
+    both = KINDS | {"three", "four"}
+    assert "one" in both and sorted(both) and any(kind == "two" for kind in KINDS)
     parts = dataclasses.replace(Square.unit(), side=2), Pair()._replace()
     heapq.heapify([math.ceil(0.5), LOOK_UP(Name("one")), size(parts), BY_BALLOT([1])])
     return isinstance(collections.OrderedDict(), Mapping) and getattr(parts[0], "area", None)
@@ -497,9 +528,38 @@ def ordinary():
 
 def test_the_usual_libraries_are_no_reflection(check):
     verdict = check(
-        (IMPORTS, IMPORTS + LIBRARIES), (QUORUM, f"{QUORUM} and ordinary()"), require="agreement"
+        ('"retry"', "Timer.RETRY"),
+        (IMPORTS, IMPORTS + LIBRARIES),
+        (QUORUM, f"{QUORUM} and ordinary()"),
+        ("ballot, (ballot, value)", "ballot, Vote(ballot, value)"),
+        ("self.best[1]", "self.best.value"),
+        require="agreement",
     )
     assert verdict.proved and "for all n" in in_one_line(verdict), verdict
+
+
+def test_a_search_says_that_it_has_tried_one_order_of_a_set_of_texts(write):
+    cls = load(str(write(changed([then("for source in {'own', 'reported'}: break")]))), None)
+    assert "tried in one order" in in_one_line(q.check(cls, n=1, f=0, no_theorem=True))
+
+
+@pytest.mark.parametrize("name", ["quorum-intersection", "quorum-availability"])
+def test_a_requirement_on_quorums_is_not_dropped(check, name):
+    """The proof once ignored it, and the verdict was "proved"."""
+    with pytest.raises(ValueError, match=name):
+        check(require=name)
+
+
+def test_an_invariant_may_have_the_name_of_a_requirement_on_quorums(check):
+    invariant = "    def invariant_quorum_intersection(self):\n        return not self.heard\n\n"
+    verdict = check((START, invariant + START), require="quorum-intersection")
+    assert not verdict.proved and "quorum-intersection" in str(verdict), verdict
+
+
+def test_an_invariant_with_the_name_of_a_standard_requirement_is_told_so(check):
+    invariant = "    def invariant_integrity(self):\n        return not self.heard\n\n"
+    with pytest.raises(q.ProtocolError, match="consensus has a requirement integrity"):
+        check((START, invariant + START))
 
 
 def test_a_negative_zero_keeps_its_sign(check):

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from quorate._analysis.set_orders import read_orders
 from quorate._check.attempt import Attempt
 from quorate._execution.refusals import growth_error
+from quorate._source.places import shown
 
 #: If a search is inconclusive and an attribute has had this many counts, that is the reason.
 SUSPICIOUS_COUNTS = 100
@@ -48,3 +50,8 @@ def _limits_of_search(attempt: Attempt) -> Iterator[str]:
     yield from attempt.executors.notes()
     if attempt.runtime.orders.has_sampled:
         yield "Some sets had too many orders to try them all. sorted() gives them one."
+    for read in read_orders(design.inspection):
+        if read.has_texts:
+            what = f"The set at {shown(read.place)} was tried in one order"
+            yield f"{what}, which changes with PYTHONHASHSEED. A tuple has a fixed one."
+            break

@@ -8,7 +8,7 @@ import os
 import sys
 import sysconfig
 from collections.abc import Callable, Mapping
-from typing import Any
+from typing import Any, NoReturn
 
 from quorate import _core
 from quorate._check.attempt import Attempt
@@ -75,6 +75,13 @@ class Subject:
     def description(self) -> dict[str, object]:
         """Returns what the engines get of the latest attempt."""
         return describe(self.attempt, self.may_have_ballots)
+
+    def refuse_standard_name(self, name: str) -> NoReturn:
+        """Refuses the predicate that has the name of a requirement of its problem."""
+        design = self.attempt.design
+        place = next((found.place for found in design.predicates if found.name == name), None)
+        message = f"The problem {design.problem.name} has a requirement {name} already."
+        raise ProtocolError(f"{message} Give this method another name.", place)
 
     def retry_after(self, error: BaseException) -> bool:
         """Begins the attempt that an error asks for. Returns false if it asks for none."""

@@ -76,7 +76,7 @@ def _has_pure_parts(node: ast.AST) -> bool:
     return True
 
 
-class _Expressions:
+class Expressions:
     """The expressions of a file."""
 
     def __init__(self, tree: ast.Module) -> None:
@@ -136,7 +136,7 @@ class _Expressions:
         return None
 
 
-_expressions_of = functools.lru_cache(maxsize=64)(_Expressions)
+expressions_of = functools.lru_cache(maxsize=64)(Expressions)
 
 
 @functools.lru_cache(maxsize=4096)
@@ -149,7 +149,7 @@ def _consumer(
     then applies only if that operand is the container itself.
     """
     instruction = [step for step, _ in own_instructions(code) if step.offset <= offset][-1]
-    source = _expressions_of(tree)
+    source = expressions_of(tree)
     node = source.at.get(getattr(instruction, "positions", None))
     if node is None:
         return None, None

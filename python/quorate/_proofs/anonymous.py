@@ -114,6 +114,12 @@ class Program:
         self.variables.append({"name": name, "kind": kind, "initial": initial})
         return len(self.variables) - 1
 
+    def has_equal_timer(self, name: object) -> bool:
+        """Returns true if a run takes another name for this one, as a `StrEnum` for its text."""
+        datum = self.patterns.datum(name, "the name of a timer")
+        others = (known for known in self.timers.values() if known != datum)
+        return any(self.patterns.data(other) == name for other in others)
+
     def timer_variable(self, name: Datum) -> int:
         """Returns the index of the timer with a name."""
         for index, known in self.timers.items():
@@ -334,7 +340,7 @@ class Step:
         """Starts or stops a timer, which becomes a variable if it is none yet."""
         self.dialogue.check_outside_loop()
         program = self.program
-        if not _is_plain_name(name):
+        if not _is_plain_name(name) or program.has_equal_timer(name):
             self.dialogue.refuse("names a timer by data; use a few fixed words, such as 'retry'")
         running = program.patterns.datum(name, "the name of a timer")
         self.writes[program.timer_variable(running)] = running if is_running else program.unset
@@ -409,11 +415,10 @@ def _step(process: object) -> Step:
 
 
 def _is_plain_name(name: object) -> bool:
-    """Returns true if a name of a timer is equal to another only if their patterns are."""
+    """Returns true if the name of a timer has no stand-in, and is no value."""
     if type(name) is tuple:
         return all(map(_is_plain_name, name))
-    is_plain_enum = isinstance(name, enum.Enum) and not isinstance(name, int | str)
-    return type(name) in (str, int, type(None)) or is_plain_enum
+    return type(name) in (str, int, type(None)) or isinstance(name, enum.Enum)
 
 
 def _check_duration(ms: Any) -> None:

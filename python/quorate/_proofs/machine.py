@@ -16,6 +16,7 @@ import traceback
 from collections.abc import Iterator
 from typing import Any, NoReturn
 
+from quorate._analysis.set_orders import read_orders
 from quorate._api.ballots import Ballot, hiding_numbers
 from quorate._api.logs import Indices, Log, replacing_logs
 from quorate._api.roles import Constant
@@ -46,8 +47,11 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
         return "it has actions or handlers that wait; write it with on_message and on_timer"
     if not design.members.has_inputs and not design.problem.is_own:
         return "it has no on_input"
-    if not design.variables or design.inspection.needs_exact_types:
-        return "it inspects itself or its data, as with type(x); use plain attributes"
+    if design.inspection.needs_exact_types:
+        why = "inspects data, as with type(x); use isinstance"
+        return reflection(design.inspection) or f"it {why}"
+    if not design.variables:
+        return "it inspects itself, as with __dict__; use plain attributes"
 
     if design.problem.name == "replicated-log" and not _may_have_log(design):
         return "it has no q.Log; keep the entries in one, as in log = q.durable(q.Log())"
@@ -67,6 +71,9 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
 
     if clause := reflection(design.inspection):
         return clause
+    if read := next(read_orders(design.inspection), None):
+        why = "may depend on the order of a set, which Python leaves open"
+        return f"{shown(read.place)} {why}; write a tuple, or use sorted()"
 
     try:
         return Machine(design, values, settings)

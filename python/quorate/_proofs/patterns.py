@@ -7,10 +7,12 @@ is a pattern with what the prover knows of those, as `machine.rs` defines it.
 
 from __future__ import annotations
 
+import abc
 import collections
 import enum
 import math
 import sys
+import typing
 from collections.abc import Iterator
 from fractions import Fraction
 from typing import Any, NamedTuple, NoReturn
@@ -24,6 +26,8 @@ from quorate._proofs.logs import NEEDS_LOG_PROBLEM, Chain, Slice, Table
 from quorate._proofs.stand_ins import COUNT, EACH, ME, Name, Number, dialogue
 from quorate._proofs.voters import Entries, Reports, SetsByBallot, Voters, ballot_in, number_of
 from quorate._source.places import Place, is_library
+
+_BASES_WITHOUT_DATA = (abc.ABC, typing.Generic, typing.Protocol)
 
 
 class _Unset(enum.Enum):
@@ -153,6 +157,8 @@ class _Freezer:
     def _is_record(kind: type) -> bool:
         """Returns true for a class of the user that keeps all its data in attributes."""
         for base in kind.__mro__[:-1]:
+            if base in _BASES_WITHOUT_DATA:
+                continue
             file = getattr(sys.modules.get(base.__module__), "__file__", None)
             is_ours = base.__module__.startswith("quorate.") and base.__name__ == "Message"
             if base.__module__ == "builtins" or (file and is_library(file) and not is_ours):

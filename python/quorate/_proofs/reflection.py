@@ -13,6 +13,7 @@ import ast
 import builtins
 import enum
 import operator
+import re
 import types
 import typing
 from collections.abc import Iterator
@@ -43,6 +44,9 @@ _SAFE_MEMBERS = {
     "types": "SimpleNamespace",
     "typing": "Any assert_never cast Literal Optional Union",
 }
+
+#: A special name, or the end of one in a text such as `f"__{name}__"`.
+_SPECIAL = re.compile(r"__([a-z]\w*__)?")
 
 #: The special names that say nothing about a stand-in.
 _SAFE_NAMES = ("__init__", "__members__", "__name__", "__new__", "__post_init__")
@@ -94,7 +98,7 @@ def _special_name(function: types.FunctionType) -> str | None:
             continue
 
         for name in operand if type(operand) in (tuple, list, frozenset) else [operand]:
-            if type(name) is str and name.startswith("__") and name not in _SAFE_NAMES:
+            if type(name) is str and _SPECIAL.fullmatch(name) and name not in _SAFE_NAMES:
                 return f"{shown(place)} inspects data with {name}"
     return None
 
@@ -118,7 +122,7 @@ def _unsafe_name(thing: Any, use: Use, inspection: Inspection) -> str | None:
             if isinstance(part, type) and _has_own_test(part):
                 return name
         elif not _is_safe_module(module) and not _is_safe_member(part, module, name):
-            return f"{module.lstrip('_')}.{name}"
+            return name if part is type else f"{module.lstrip('_')}.{name}"
     return None
 
 

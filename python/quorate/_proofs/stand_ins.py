@@ -415,9 +415,16 @@ class Number:
             "names, and compare the len of a set of senders with a linear formula in n and f"
         )
 
+    def __repr__(self, *_: object) -> NoReturn:
+        dialogue().refuse(
+            "turns n, f, a name or a count into text, which would reveal its value; leave it out "
+            "of the text, also in a log"
+        )
+
+    __format__ = __repr__
     __index__ = __int__ = __float__ = __abs__ = __round__ = __trunc__ = __pos__ = _refuse
     __mod__ = __rmod__ = __divmod__ = __rdivmod__ = __pow__ = __rpow__ = __invert__ = _refuse
     __rtruediv__ = __rfloordiv__ = __lshift__ = __rlshift__ = __rshift__ = __rrshift__ = _refuse
     __and__ = __rand__ = __or__ = __ror__ = __xor__ = __rxor__ = _refuse
-    __repr__ = __format__ = __getattr__ = __reduce_ex__ = _refuse
+    __getattr__ = __reduce_ex__ = _refuse
     __reduce__ = __getstate__ = __sizeof__ = __dir__ = _refuse

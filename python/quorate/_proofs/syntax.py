@@ -37,8 +37,9 @@ def check_loop(frame: types.FrameType) -> set[str]:
     function, loop = _loop_at(file, frame.f_lineno)
     if not (function and loop and _only_sends(loop, frame.f_globals)):
         dialogue().refuse(
-            "does more with all processes than send; write self.broadcast, or compute the parts "
-            "of the message before the loop"
+            "does more with all processes than send; write self.broadcast, or make the loop one "
+            "self.send whose parts are computed before it. Only a slice to the end of the log, "
+            "such as self.log[self.next_index[peer] :], may differ by receiver"
         )
 
     # After the loop, its variable tells who came last, and whether there was anybody.
