@@ -506,10 +506,11 @@ impl Class {
         let has_answer = matches!(verdict.leading_outcome(), Outcome::Proved | Outcome::Violated);
         let is_unfinished =
             |job: &JobRecord| matches!(job.outcome, JobOutcome::Unfinished | JobOutcome::Stopped);
-        // A proof for all ballots gives its own reason, which is seldom the size.
+        // A proof for all ballots or sizes gives its own reason, which is seldom the size.
         let question = &verdict.asked.question;
-        let is_search =
-            question.method == Method::Check && question.subject.rounds != Some(Max::Any);
+        let is_search = question.method == Method::Check
+            && question.subject.rounds != Some(Max::Any)
+            && !question.search.all_sizes;
         if has_answer || !is_search || !verdict.jobs.iter().any(is_unfinished) {
             return Ok(None);
         }

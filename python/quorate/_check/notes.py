@@ -34,6 +34,8 @@ def notes_on(attempt: Attempt, outcome: str, counter: tuple[str, int] | None) ->
     # A counterexample stands whatever was left out of the search.
     if outcome != "violated":
         notes += _limits_of_search(attempt)
+    if outcome not in ("violated", "inconclusive"):
+        notes += _fixed_orders(attempt)
     return notes
 
 
@@ -50,8 +52,12 @@ def _limits_of_search(attempt: Attempt) -> Iterator[str]:
     yield from attempt.executors.notes()
     if attempt.runtime.orders.has_sampled:
         yield "Some sets had too many orders to try them all. sorted() gives them one."
-    for read in read_orders(design.inspection):
-        if read.has_texts:
-            what = f"The set at {shown(read.place)} was tried in one order"
-            yield f"{what}, which changes with PYTHONHASHSEED. A tuple has a fixed one."
-            break
+
+
+def _fixed_orders(attempt: Attempt) -> list[str]:
+    """Returns a sentence on the first set whose order is another in the next check."""
+    places = (read.place for read in read_orders(attempt.design.inspection) if read.has_texts)
+    if place := next(places, None):
+        what = f"The set at {shown(place)} was tried in one order"
+        return [f"{what}, which changes with PYTHONHASHSEED. A tuple has a fixed one."]
+    return []
