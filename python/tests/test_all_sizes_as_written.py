@@ -538,6 +538,40 @@ def test_the_usual_libraries_are_no_reflection(check):
     assert verdict.proved and "for all n" in in_one_line(verdict), verdict
 
 
+SETS = "CONFIG = {'ms': 5, 'kinds': {'a', 'b'}}\nTABLE = {'a': 1, 'b': 2}\n"
+
+
+@pytest.mark.parametrize(
+    "statements",
+    [
+        "first, _ = CONFIG['kinds']",
+        "first, _ = CONFIG.get(self.phase)",
+        "first, _ = [*CONFIG.values()][1]",
+        "first, _ = TABLE.keys() - {'c'}",
+        "keys = TABLE.keys(); first, _ = keys & keys",
+        "kinds = {'a'}; kinds.add('b'); first, _ = kinds",
+        "first, _ = {'a'} | {'b'}",
+        "self.kinds = {'a', 'b'}; first, _ = self.kinds; self.kinds = None",
+        "first = sorted(set(TABLE), key=len)[0]",
+        "first, _ = self.kinds_by_default()",
+    ],
+)
+def test_each_way_to_the_order_of_a_set_is_refused(write, statements):
+    """Each was proved, or violated, as PYTHONHASHSEED would have it."""
+    method = "    def kinds_by_default(self, kinds=frozenset('ab')):\n        return kinds\n\n"
+    methods = method if "by_default" in statements else ""
+    why = machine_of(write, (IMPORTS, IMPORTS + SETS), (START, methods + START), then(statements))
+    assert "order of a set" in why
+
+
+def test_a_set_whose_order_is_not_read_is_no_obstacle(write):
+    uses = then(
+        "pause = 2 * CONFIG['ms']",
+        "is_known = 'a' in CONFIG['kinds'] and 'ms' in CONFIG and len(TABLE.keys() - {'a'})",
+    )
+    assert not isinstance(machine_of(write, (IMPORTS, IMPORTS + SETS), uses), str)
+
+
 def test_a_search_says_that_it_has_tried_one_order_of_a_set_of_texts(write):
     cls = load(str(write(changed([then("for source in {'own', 'reported'}: break")]))), None)
     assert "tried in one order" in in_one_line(q.check(cls, n=1, f=0, no_theorem=True))

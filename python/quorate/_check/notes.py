@@ -56,7 +56,7 @@ def _limits_of_search(attempt: Attempt) -> Iterator[str]:
 
 def _fixed_orders(attempt: Attempt) -> list[str]:
     """Returns a sentence on the first set whose order is another in the next check."""
-    places = (read.place for read in read_orders(attempt.design.inspection) if read.has_texts)
+    places = (read.place for read in read_orders(attempt.design.inspection) if read.is_evident)
     if place := next(places, None):
         what = f"The set at {shown(place)} was tried in one order"
         return [f"{what}, which changes with PYTHONHASHSEED. A tuple has a fixed one."]
