@@ -56,6 +56,12 @@ def test_a_class_gets_the_whole_theorem_and_a_certificate(tmp_path):
 
     verified = quorate("prove", "verify", certificate)
     assert verified.returncode == 0 and "termination for all n > 2f" in verified.stdout
+    assert "its timeouts outlast all messages" in in_one_line(verified.stdout)
+
+    stored = json.loads(certificate.read_text())
+    stored["all_sizes"]["theorem"]["sizes"]["n"] = [5, 2]
+    certificate.write_text(json.dumps(stored))
+    assert "about no size" in quorate("prove", "verify", certificate).stderr
 
 
 def loop(processes, message="self.mine"):

@@ -194,9 +194,10 @@ fn verify_all_sizes(
         requirements: theorem.requirements,
         ballots: experiment.descriptor.ballots,
         bounds: Vec::new(),
-        assumes: Vec::from_iter(
-            has_termination.then_some("in the end one process tries alone (for termination)"),
-        ),
+        assumes: Vec::from_iter(has_termination.then_some(
+            "in the end one process with a request tries alone, and its timeouts outlast all \
+             messages (for termination)",
+        )),
         sizes: Some(theorem.sizes),
         states: rules as u64,
         real: RealBallotSearch::default(),

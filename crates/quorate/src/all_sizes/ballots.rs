@@ -74,6 +74,10 @@ pub(crate) fn verify_with_ballots(
     if requirements.is_empty() {
         return Err("it claims no requirement".into());
     }
+    let Sizes { n, f, .. } = certificate.theorem.sizes;
+    if [n, f].into_iter().flatten().any(|[least, most]| least > most) {
+        return Err("its theorem is about no size".into());
+    }
 
     // The question is shown beside the theorem, so it must not seem to claim more.
     let asked = Attempt::new(experiment, certificate.theorem.sizes, None);
@@ -83,7 +87,11 @@ pub(crate) fn verify_with_ballots(
     }
 
     if requirements.iter().any(|name| name == TERMINATION) && !covers_termination(experiment) {
-        return Err("it claims termination, although a process may get no input".into());
+        return Err(
+            "it claims termination, which needs consensus, an input at each process, and a \
+            network that settles"
+                .into(),
+        );
     }
 
     // A name must mean to the protocol what it means to the verifier.
