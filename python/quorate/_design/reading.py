@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from quorate import _core
 from quorate._analysis.assigned_constants import assigned_words_of
 from quorate._analysis.inspection import Inspection
+from quorate._analysis.own_class import uses_own_class
 from quorate._analysis.tables import VARIABLES, Tables
 from quorate._analysis.words import words_of
 from quorate._api.roles import written
@@ -88,6 +89,8 @@ def _read_handlers(declared: Declaration, choices: Choices) -> Design:
 
     # Tasks keep their state past the tracing. The steps of rounds are stored under their inbox.
     is_traced = not (has_tasks or declared.in_rounds or inspection.may_bypass_tracing)
+    # The tracing is done by a subclass, which a handler must not be able to tell from its class.
+    is_traced = is_traced and not any(uses_own_class(cls, inspection) for cls in declared.classes)
     variables = sorted({*inspection.assigned, *declared.durable_names}) if is_traced else []
 
     # Whether an action is enabled depends on attributes that no step may have read. To keep a

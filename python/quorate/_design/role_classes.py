@@ -13,6 +13,7 @@ from typing import Any
 
 from quorate._api.classes import Durable, Service
 from quorate._api.roles import HANDLERS, PREDICATE, SERVED, Constant, Role, declared, takes, written
+from quorate._api.subclasses import hidden_subclass
 from quorate._api.values import Process
 from quorate._api.waits import split_arguments
 from quorate._errors import ProtocolError
@@ -219,7 +220,7 @@ def read_roles(cls: type) -> tuple[list[RoleClass], dict[str, Constant]]:
 
         # The shared constants go into a subclass, because other designs may use the same class.
         added = {key: constant for key, constant in shared.items() if not hasattr(role.cls, key)}
-        extended = type(role.cls.__name__, (role.cls,), {**added, "__module__": __name__})
+        extended = hidden_subclass(role.cls, added)
 
         # Processes are named after their class, unless two roles have the same one.
         singular = name if role_classes.count(role.cls) > 1 else role.cls.__name__

@@ -26,6 +26,7 @@ from quorate._api.classes import Service
 from quorate._api.instants import Suspended, with_answers
 from quorate._api.roles import SERVED
 from quorate._api.step import Answer, Step
+from quorate._api.subclasses import hidden_subclass
 from quorate._api.values import Process
 from quorate._design.coverage import Mistakes, as_bytes
 from quorate._design.design import Design
@@ -156,7 +157,7 @@ class Evaluator:
             value = object.__getattribute__(process, name)
             return self._real_object(attributes, name) if type(value) is Hidden else value
 
-        return type(cls.__name__, (cls,), {"__getattribute__": get})
+        return hidden_subclass(cls, {"__getattribute__": get})
 
     def _real_object(self, attributes: dict[str, Any], name: str) -> Any:
         """Returns an attribute of a replayed process that is not plain data, by a replay."""

@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from quorate._analysis.tables import VARIABLES, Table, Tables, TableUse, ballots_of, bits_of
+from quorate._api.subclasses import hidden_subclass
 from quorate._source.places import Place
 
 #: These expose every attribute at once.
@@ -79,7 +80,7 @@ def with_footprints(cls: type, variables: Sequence[str], tables: Tables) -> type
         base.__delattr__(process, name)
 
     members = {"__getattribute__": get, "__setattr__": put, "__delattr__": delete}
-    return type(cls.__name__, (cls,), {**members, "__module__": __name__})
+    return hidden_subclass(cls, members)
 
 
 def with_uses(cls: type, note: Callable[[str, Place, bool], None]) -> type:
@@ -102,4 +103,4 @@ def with_uses(cls: type, note: Callable[[str, Place, bool], None]) -> type:
         base.__setattr__(process, name, value)
 
     members = {"__getattribute__": get, "__setattr__": put}
-    return type(cls.__name__, (cls,), {**members, "__module__": __name__})
+    return hidden_subclass(cls, members)

@@ -20,6 +20,7 @@ from typing import Any
 from quorate._analysis.inspection import Inspection
 from quorate._api.classes import Protocol, Rounds
 from quorate._api.roles import Role, declared
+from quorate._api.subclasses import hidden_subclass
 from quorate._api.values import Value
 from quorate._check import supervision
 from quorate._check.loading import load
@@ -75,7 +76,7 @@ def _with_stuck_coins(cls: type) -> type:
     # The coins come after the solution's methods, whose own `choose` may be no coin at all.
     members = {"choose": choose, "common_coin": common_coin, "__module__": cls.__module__}
     coins = type("StuckCoins", (Protocol,), members)
-    return type(cls.__name__, (cls, coins), {"__module__": cls.__module__})
+    return hidden_subclass(cls, {"__module__": cls.__module__}, coins)
 
 
 def _names_used(inspection: Inspection, teachers_files: set[str]) -> set[str]:

@@ -18,6 +18,7 @@ from quorate._api.classes import Protocol, given
 from quorate._api.instants import TIMER_MS_MAX, timer_ms
 from quorate._api.problems import as_value
 from quorate._api.roles import Constant
+from quorate._api.subclasses import hidden_subclass
 from quorate._api.values import Value
 from quorate._design.design import Design
 from quorate._proofs import maxima
@@ -574,4 +575,4 @@ def lazy_subclass(cls: type, names: Iterable[str]) -> type:
         _step(process).write(name, UNSET)
 
     members = {"__getattribute__": get, "__setattr__": assign, "__delattr__": delete}
-    return type(cls.__name__, (cls, _Anonymous), {**members, "__slots__": ()})
+    return hidden_subclass(cls, {**members, "__slots__": ()}, _Anonymous)

@@ -1,0 +1,75 @@
+"""The subclasses that the package makes of a user's class do not change what it does."""
+
+import pytest
+
+import quorate as q
+from quorate._check.loading import load
+
+DICTATOR = """
+import abc
+import quorate as q
+
+{bases}
+
+class Dictator({arguments}):
+    def on_input(self, value):
+        if self.me == 0 or {is_careless}:
+            self.broadcast(value)
+
+    def on_message(self, sender, value):
+        self.value = value
+        self.decide(value)
+
+    @classmethod
+    def is_listed(cls):
+        return {is_listed}
+
+CARELESS = (Dictator,)
+"""
+
+HOOK = """
+class Variant(q.Protocol{abstract}):
+    def __init_subclass__(cls, careful{default}):
+        super().__init_subclass__()
+        cls.careful = careful
+"""
+
+METACLASS = """
+class Collects(type):
+    def __init__(cls, name, bases, members):
+        cls.careful = "on_input" not in members
+"""
+
+#: Each is a careless dictator, which a subclass once took for a careful one.
+WRONG = {
+    "a keyword has a default": (
+        HOOK.format(abstract="", default="=True"),
+        "Variant, careful=False",
+    ),
+    "a keyword has none": (HOOK.format(abstract="", default=""), "Variant, careful=False"),
+    "the base is abstract": (
+        HOOK.format(abstract=", abc.ABC", default="=True"),
+        "Variant, careful=False",
+    ),
+    "a metaclass reads the methods": (METACLASS, "q.Protocol, metaclass=Collects"),
+}
+
+
+def violated(write, bases="", arguments="q.Protocol", is_careless="", is_listed="False"):
+    text = DICTATOR.format(
+        bases=bases, arguments=arguments, is_careless=is_careless, is_listed=is_listed
+    )
+    return q.check(load(str(write(text)), "Dictator"), n=2, f=0, require="agreement").violated
+
+
+@pytest.mark.parametrize("story", WRONG)
+def test_a_hook_of_the_user_does_not_run_again(write, story):
+    assert violated(write, *WRONG[story], is_careless="not self.careful") == ["agreement"]
+
+
+@pytest.mark.parametrize(
+    "is_careless", ["type(self) in CARELESS", "self.__class__ == Dictator", "self.is_listed()"]
+)
+def test_a_process_has_its_own_class(write, is_careless):
+    is_listed = "cls in CARELESS" if "is_listed" in is_careless else "False"
+    assert violated(write, is_careless=is_careless, is_listed=is_listed) == ["agreement"]
