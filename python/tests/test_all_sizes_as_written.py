@@ -524,8 +524,8 @@ def size(thing): return 0
 def ordinary():
     log.debug("%s", Colour.RED.name)
     print("______"[:0], end="", file=sys.stderr)
-    both = KINDS | {"three", "four"}
-    assert "one" in both and sorted(both) and any(kind == "two" for kind in KINDS)
+    assert "one" in KINDS | {"three", "four"} and sorted(KINDS)
+    assert any(kind == "two" for kind in KINDS)
     parts = dataclasses.replace(Square.unit(), side=2), Pair()._replace()
     heapq.heapify([math.ceil(0.5), LOOK_UP(Name("one")), size(parts), BY_BALLOT([1])])
     return isinstance(collections.OrderedDict(), Mapping) and getattr(parts[0], "area", None)
@@ -560,6 +560,13 @@ SETS = "CONFIG = {'ms': 5, 'kinds': {'a', 'b'}}\nTABLE = {'a': 1, 'b': 2}\n"
         "self.kinds = {'a', 'b'}; first, _ = self.kinds; self.kinds = None",
         "first = sorted(set(TABLE), key=len)[0]",
         "first, _ = self.kinds_by_default()",
+        "any((first := kind) for kind in CONFIG['kinds'])",
+        "options = {}; options['kinds'] = {self.phase, self.wish}",
+        "first, _ = set[str](TABLE)",
+        "first, _ = frozenset().union('a', 'b')",
+        "self.spare.add('a')",
+        "look_up = CONFIG.get",
+        "first = min({self.vote, self.best})",
     ],
 )
 def test_each_way_to_the_order_of_a_set_is_refused(write, statements):
@@ -573,9 +580,36 @@ def test_each_way_to_the_order_of_a_set_is_refused(write, statements):
 def test_a_set_whose_order_is_not_read_is_no_obstacle(write):
     uses = then(
         "pause = 2 * CONFIG['ms']",
+        "assert self.choose({'a', 'b'}), f'none of {CONFIG[\"kinds\"]}'",
         "is_known = 'a' in CONFIG['kinds'] and 'ms' in CONFIG and len(TABLE.keys() - {'a'})",
     )
     assert not isinstance(machine_of(write, (IMPORTS, IMPORTS + SETS), uses), str)
+
+
+def test_a_set_in_an_invariant_is_no_obstacle(write):
+    invariant = (
+        "    @staticmethod\n    def invariant_same(processes):\n"
+        "        values = {p.chosen for p in processes} - {None}\n"
+        "        return len(values) < 2\n\n"
+    )
+    assert not isinstance(machine_of(write, (START, invariant + START)), str)
+
+
+UNREADABLE = {
+    "CFG()": "class Cfg:\n    def __getattr__(self, key): raise KeyError(key)\n"
+    "    def __call__(self): return 1\nCFG = Cfg()\n",
+    "Base.tag": "class Abstract:\n    def __get__(self, *_): raise NotImplementedError\n"
+    "class Base:\n    tag = Abstract()\n",
+    "CFG['a']": "import collections.abc\nclass Cfg(collections.abc.Mapping):\n"
+    "    def __getitem__(self, key): return 1\n    def __len__(self): return 1\n"
+    "    def __iter__(self): raise NotImplementedError\nCFG = Cfg()\n",
+}
+
+
+@pytest.mark.parametrize("use", UNREADABLE)
+def test_an_object_that_fails_when_it_is_examined_is_no_defect(write, use):
+    source = changed([(IMPORTS, IMPORTS + UNREADABLE[use]), then(f"if self.mine is None: {use}")])
+    assert q.check(load(str(write(source)), "Paxos"), n=1, f=0, require="agreement").proved
 
 
 def test_a_search_says_that_it_has_tried_one_order_of_a_set_of_texts(write):
@@ -600,6 +634,14 @@ def test_an_invariant_with_the_name_of_a_standard_requirement_is_told_so(check):
     invariant = "    def invariant_integrity(self):\n        return not self.heard\n\n"
     with pytest.raises(q.ProtocolError, match="consensus has a requirement integrity"):
         check((START, invariant + START))
+
+
+def test_a_stand_in_takes_no_keyword_that_the_real_method_does_not(check):
+    late = "if len(self.heard) > 5: self.heard.add(member=sender)"
+    verdict = check(
+        ("self.heard.add(sender)", f"self.heard.add(sender)\n{' ' * 16}{late}"), budget="1s"
+    )
+    assert not verdict.proved, verdict
 
 
 def test_a_negative_zero_keeps_its_sign(check):

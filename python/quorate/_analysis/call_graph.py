@@ -10,6 +10,7 @@ thousand methods `run` each call `run`, that makes two thousand edges, and not a
 from __future__ import annotations
 
 import collections
+import contextlib
 import functools
 import inspect
 import sys
@@ -18,7 +19,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any
 
 from quorate._analysis.graphs import Summaries
-from quorate._analysis.inspection import Inspection, closure, defaults_of, local_imports
+from quorate._analysis.inspection import Inspection, closure, defaults_of, local_imports, member_or
 from quorate._source.files_and_cells import with_nested
 
 #: The attributes by which decorators and descriptors lead to the functions that they call.
@@ -193,9 +194,11 @@ def _parts_of(thing: object) -> list[Any]:
         parts += [*thing.args, *thing.keywords.values()]
 
     if isinstance(thing, Mapping):
-        parts += [*thing, *thing.values()]
+        # A mapping of the user need not be iterable.
+        with contextlib.suppress(Exception):
+            parts += [*thing, *thing.values()]
     elif isinstance(thing, list | tuple | set | frozenset | collections.deque):
         parts += thing
     elif callable(thing) or hasattr(type(thing), "__get__"):
-        parts += [getattr(thing, name, None) for name in _WRAPPED]
+        parts += [member_or(None, thing, name) for name in _WRAPPED]
     return parts

@@ -151,6 +151,14 @@ def local_imports(function: types.FunctionType) -> Iterator[tuple[str, Place]]:
                 yield f"{name}.{member}", place
 
 
+def member_or(default: Any, thing: object, name: str) -> Any:
+    """Returns an attribute, or a default if reading it fails, as code of the user may."""
+    try:
+        return getattr(thing, name)
+    except Exception:
+        return default
+
+
 def defaults_of(function: types.FunctionType) -> list[Any]:
     """Returns the default arguments of a function."""
     return [*(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
@@ -543,7 +551,7 @@ class Inspection:
         elif callable(thing) or isinstance(thing, _DESCRIPTORS):
             # A bound method, a property or a partial function leads on to the user's code.
             for name in ("__wrapped__", "__func__", "__self__", "fget", "fset", "func", "args"):
-                yield getattr(thing, name, None), use
+                yield member_or(None, thing, name), use
             if isinstance(thing, functools.partial | functools.partialmethod):
                 yield tuple(thing.keywords.values()), use
 
@@ -626,7 +634,7 @@ class Inspection:
             modules = ["atexit"]
         elif callable(thing):
             # `random.choice` is a bound method, which is recognised by the class of its object.
-            owner = getattr(thing, "__self__", None)
+            owner = member_or(None, thing, "__self__")
             defined_in = getattr(thing, "__module__", None)
             modules = [type(thing).__module__, defined_in, type(owner).__module__]
         else:
@@ -738,7 +746,7 @@ class Inspection:
 
             module = thing if isinstance(thing, types.ModuleType) else None
             if operation == "LOAD_ATTR" and isinstance(loaded, type):
-                loaded = getattr(loaded, operand, _UNKNOWN)
+                loaded = member_or(_UNKNOWN, loaded, operand)
             elif operation == "LOAD_COMMON_CONSTANT" and listed[index - 1][0].opname == "COPY":
                 # From 3.14 on, `all(... for ...)` begins with a hidden test that `all` is still the
                 # built-in function. That `is` compares no states, so it is allowed like `is None`.

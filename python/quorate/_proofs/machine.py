@@ -51,7 +51,7 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
         why = "inspects data, as with type(x); use isinstance"
         return reflection(design.inspection) or f"it {why}"
     if not design.variables:
-        return "it inspects itself, as with __dict__; use plain attributes"
+        return "it inspects itself, as with __dict__ or its class; use plain attributes"
 
     if design.problem.name == "replicated-log" and not _may_have_log(design):
         return "it has no q.Log; keep the entries in one, as in log = q.durable(q.Log())"
@@ -282,7 +282,7 @@ class Machine:
                 return step.each("All", sys._getframe(1))
             return builtins.range(*bounds)
 
-        def is_instance(value: Any, kind: Any) -> bool:
+        def is_instance(value: Any, kind: Any, /) -> bool:
             # An alias from `typing` asks for the real type, and not for the pretended `__class__`.
             if isinstance(value, kind):
                 return True

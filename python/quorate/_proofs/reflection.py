@@ -19,7 +19,7 @@ import typing
 from collections.abc import Iterator
 from typing import Any
 
-from quorate._analysis.inspection import Inspection, Use
+from quorate._analysis.inspection import Inspection, Use, member_or
 from quorate._source.bytecode import instructions, own_instructions
 from quorate._source.files_and_cells import MissingSource, definition_of, source_of
 from quorate._source.places import PACKAGE, TEST_TOOLS, shown
@@ -117,7 +117,7 @@ def _unsafe_name(thing: Any, use: Use, inspection: Inspection) -> str | None:
 
         # An object such as a `functools.partial` has the module and the name of its class.
         module = getattr(part, "__module__", None) or type(part).__module__
-        name = getattr(part, "__name__", type(part).__name__)
+        name = member_or(type(part).__name__, part, "__name__")
         if inspection.is_own_module(module):
             if isinstance(part, type) and _has_own_test(part):
                 return name
@@ -193,7 +193,7 @@ def _line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int 
         elif operation in ("LOAD_ATTR", "LOAD_METHOD") and isinstance(
             loaded, type | types.ModuleType
         ):
-            loaded = getattr(loaded, operand, 0)
+            loaded = member_or(0, loaded, operand)
         else:
             loaded = 0
         if any(loaded is function for function in (id, operator.is_, operator.is_not)):

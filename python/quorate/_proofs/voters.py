@@ -122,7 +122,7 @@ class Voters(Counted, metaclass=_SetType):
     def __class__(self) -> type:
         return builtins.set
 
-    def add(self, member: object) -> None:
+    def add(self, member: object, /) -> None:
         """Adds the sender or this process."""
         party = self._new_member(member)
         dialogue().ask({"Add": [self._register, party]})
@@ -266,7 +266,7 @@ Mapping.register(Reports)
 Mapping.register(SetsByBallot)
 
 
-def length(thing: Any) -> Any:
+def length(thing: Any, /) -> Any:
     """Stands in for `len`."""
     if type(thing) in (Voters, Reports):
         return Number({COUNT: 1}, counted=(thing, thing._version))
