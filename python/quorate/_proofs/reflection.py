@@ -117,7 +117,7 @@ def _unsafe_name(thing: Any, use: Use, inspection: Inspection) -> str | None:
 
         # An object such as a `functools.partial` has the module and the name of its class.
         module = getattr(part, "__module__", None) or type(part).__module__
-        name = member_or(type(part).__name__, part, "__name__")
+        name = str(member_or(type(part).__name__, part, "__name__"))
         if inspection.is_own_module(module):
             if isinstance(part, type) and _has_own_test(part):
                 return name
