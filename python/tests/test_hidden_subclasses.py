@@ -73,3 +73,50 @@ def test_a_hook_of_the_user_does_not_run_again(write, story):
 def test_a_process_has_its_own_class(write, is_careless):
     is_listed = "cls in CARELESS" if "is_listed" in is_careless else "False"
     assert violated(write, is_careless=is_careless, is_listed=is_listed) == ["agreement"]
+
+
+DESCRIPTOR = """
+class Setting:
+    def __get__(self, process, owner):
+        return owner in CARELESS
+
+class Variant(q.Protocol):
+    is_careless = Setting()
+"""
+
+PROPERTY = """
+class Listed(type):
+    @property
+    def is_careless(cls, /):
+        return cls in CARELESS
+
+class Variant(q.Protocol, metaclass=Listed):
+    pass
+"""
+
+
+@pytest.mark.parametrize(
+    ("bases", "is_careless"), [(DESCRIPTOR, "self.is_careless"), (PROPERTY, "self.is_listed()")]
+)
+def test_a_descriptor_and_a_metaclass_get_the_real_class(write, bases, is_careless):
+    assert violated(write, bases, "Variant", is_careless, "cls.is_careless") == ["agreement"]
+
+
+@pytest.mark.parametrize(
+    ("bases", "arguments", "reason"),
+    [
+        (
+            "class Makes(type):\n    def __call__(cls): return super().__call__()",
+            "q.Protocol, metaclass=Makes",
+            "__call__ of a metaclass is never called",
+        ),
+        (
+            "class Part(abc.ABC):\n    @abc.abstractmethod\n    def vote(self): ...",
+            "q.Protocol, Part",
+            "does not define the abstract method vote",
+        ),
+    ],
+)
+def test_a_class_that_cannot_be_made_as_python_would_is_refused(write, bases, arguments, reason):
+    with pytest.raises(q.ProtocolError, match=reason):
+        violated(write, bases, arguments, "False")

@@ -23,6 +23,7 @@ import contextlib
 import contextvars
 import copy
 import csv
+import dataclasses
 import datetime
 import enum
 import functools
@@ -233,7 +234,7 @@ class Inspection:
         self._process_lists = {"processes"}
         for cls in classes:
             for name, role in declared(cls, Role).items():
-                if not hasattr(role.cls, "_quorate_factory"):
+                if member_or(None, role.cls, "_quorate_factory") is None:
                     self._process_lists.add(name)
 
         #: The files of the class, which are the user's even if they are installed.
@@ -470,10 +471,19 @@ class Inspection:
         """Examines an object that a handler can reach, once, and yields all that it refers to."""
         self.reached.append((thing, use))
 
-        # The first value of a durable attribute is frozen, so each process gets its own copy.
-        if id(thing) in self._visited or isinstance(thing, int | str | None | Durable):
+        if id(thing) in self._visited or type(thing) in (int, bool, str, type(None)):
             return
         self._visited[id(thing)] = thing
+
+        # The methods of any object may run, be it a tuple, a member of an enum or a class.
+        if self.is_own_class(type(thing)):
+            yield type(thing), use
+        if isinstance(thing, Durable):
+            # A first value is frozen, so each process gets its own copy, and shares only the code.
+            yield from ((cls, use) for cls in self._classes_within(thing.first))
+        if isinstance(thing, int | str | Durable):
+            return
+
         if thing is type:
             self.needs_exact_types = True
         self._refuse_forbidden(thing, use)
@@ -494,6 +504,24 @@ class Inspection:
         else:
             yield from self._visit_instance(thing, use)
 
+    def _classes_within(self, data: object) -> list[type]:
+        """Returns the user's classes of some data and of its parts."""
+        seen: dict[int, Any] = {}
+        pending = [data]
+        while pending:
+            part = pending.pop()
+            if id(part) in seen or isinstance(part, type):
+                continue
+            seen[id(part)] = part
+
+            if isinstance(part, (*_CONTAINERS, tuple, frozenset)):
+                pending += part.items() if isinstance(part, dict) else part
+            cls: type = type(part)
+            if self.is_own_class(cls):
+                pending += member_or({}, part, "__dict__").values()
+                pending += (member_or(None, part, slot) for slot in slots_of(cls))
+        return list(filter(self.is_own_class, dict.fromkeys(map(type, seen.values()))))
+
     def _visit_container(self, container: Any, use: Use) -> _Parts:
         """Watches a container for changes if it is mutable, and visits its items."""
         if isinstance(container, _CONTAINERS):
@@ -503,6 +531,8 @@ class Inspection:
         parts = list(container)
         if isinstance(container, Mapping):
             parts += container.values()
+        if isinstance(container, collections.defaultdict):
+            parts.append(container.default_factory)
         for part in parts:
             yield part, use
 
@@ -514,7 +544,6 @@ class Inspection:
             raise ProtocolError(f"{message} Give q.role a function that connects.", use.place)
 
         if self.is_own_module(cls.__module__) or cls in _NAMESPACES:
-            yield cls, use
             yield getattr(thing, "__dict__", None), use
             self.fields += getattr(thing, "__dict__", {}).items()
             for slot in slots_of(cls):
@@ -595,12 +624,22 @@ class Inspection:
                 # of the protocol.
                 if name in ("__annotate__", "__annotate_func__"):
                     continue
+                # A metaclass has made its classes before the check.
+                if issubclass(base, type) and name in ("__init__", "__new__"):
+                    continue
+                if name == "__new__" and not is_enum:
+                    member = getattr(member, "__func__", member)
                 is_reserved = name.startswith(("__", "_quorate_")) or name in DECLARATIONS
                 is_data = not is_enum and not is_reserved
                 if is_data or isinstance(member, types.FunctionType):
                     self.named.append((name, member))
                     place = self.attributes.get(name, [use.place])[0]
                     yield member, Use(use.function, f"{base.__name__}.{name}", place)
+
+            # The generated `__init__` of a dataclass calls these.
+            for field in vars(base).get("__dataclass_fields__", {}).values():
+                if field.default_factory is not dataclasses.MISSING:
+                    yield field.default_factory, use._replace(name=f"{base.__name__}.{field.name}")
 
     def _watch_namespace(self, owner: Any, use: Use) -> None:
         """Watches the attributes of a class or of a module for changes."""
@@ -688,10 +727,8 @@ class Inspection:
         if code.co_flags & inspect.CO_COROUTINE:
             self.coroutines.append(function)
 
-        # If code names the function, it can also keep state in the function's attributes.
         if use.function:
-            yield vars(function), use._replace(name=f"an attribute of {name}")
-            self.fields += vars(function).items()
+            yield from self._visit_attributes(function, use)
         head = (code.co_filename, code.co_firstlineno)
         for default in defaults_of(function):
             yield default, Use(name, f"a default argument of {name}", head)
@@ -699,6 +736,12 @@ class Inspection:
         yield from self._visit_code(function)
         for module, place in local_imports(function):
             yield from self._visit_import(module, Use(name, module, place))
+
+    def _visit_attributes(self, function: types.FunctionType, use: Use) -> _Parts:
+        """Visits the attributes of a function that code names, since it can keep state there."""
+        if id(vars(function)) not in self._visited:
+            self.fields += vars(function).items()
+            yield vars(function), use._replace(name=f"an attribute of {function.__name__}")
 
     def _visit_code(self, function: types.FunctionType) -> _Parts:
         """Visits each global and outer variable that a function names, and notes its attributes."""
@@ -846,6 +889,9 @@ class Inspection:
             self._watch_module(thing, use)
         elif within is None or self.is_own_module(within.__name__):
             yield thing, use
+            # A method has been visited from its class already.
+            if isinstance(thing, types.FunctionType) and self.is_own_function(thing):
+                yield from self._visit_attributes(thing, use)
         else:
             self.reached.append((thing, use))
 

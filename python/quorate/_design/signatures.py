@@ -32,6 +32,15 @@ def check_signatures(declared: Declaration) -> None:
 
 def _check_construction(declared: Declaration, cls: Any) -> None:
     """Refuses a class that `object.__new__` and a `__dict__` would not rebuild faithfully."""
+    if abstract := sorted(vars(cls).get("__abstractmethods__", ())):
+        message = f"{cls.__name__} does not define the abstract method {abstract[0]}."
+        raise ProtocolError(message, head(getattr(cls, abstract[0])))
+
+    metaclass: type = type(cls)
+    if metaclass.__call__ is not type.__call__:
+        message = "__call__ of a metaclass is never called. Set the attributes in start()."
+        raise ProtocolError(message, head(metaclass.__call__))
+
     for base in cls.__mro__:
         if base in (*Service.__mro__, Rounds):
             continue

@@ -8,12 +8,12 @@ guards against accidents, and is no sandbox.
 
 from __future__ import annotations
 
-import abc
 import ast
 import builtins
 import enum
 import operator
 import re
+import sys
 import types
 import typing
 from collections.abc import Iterator
@@ -155,18 +155,19 @@ def _has_own_test(cls: type) -> bool:
     if vars(cls).get("_is_runtime_protocol"):
         return True
 
-    # A protocol that is only a base class has the hooks of `typing`, and they ask for no more.
-    usual = ("builtins", abc.__name__, "collections.abc", "typing")
+    # A hook that a class inherits from one of Python's answers only for that one.
     hooks = {
         "__subclasshook__": cls,
         "__instancecheck__": type(cls),
         "__subclasscheck__": type(cls),
     }
-    return any(
-        name in vars(base) and getattr(vars(base)[name], "__module__", base.__module__) not in usual
+    modules = (
+        str(getattr(vars(base)[name], "__module__", base.__module__))
         for name, owner in hooks.items()
         for base in owner.__mro__
+        if name in vars(base)
     )
+    return any(module.partition(".")[0] not in sys.stdlib_module_names for module in modules)
 
 
 def _line_of_identity_test(code: types.CodeType, module: dict[str, Any]) -> int | None:
