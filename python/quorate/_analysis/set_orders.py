@@ -81,6 +81,9 @@ def _may_be_read(node: ast.expr, expressions: Expressions, shared: _SharedObject
         return not _is_looked_into(node, expressions)
 
     match node:
+        case ast.Set([ast.Name("sender") | ast.Attribute(ast.Name("self"), "me")]):
+            # The stand-in of a name refuses any set but one of voters, and can say more about it.
+            return False
         case ast.Set([member]) if not _texts_in(node):
             # It may be a set of voters, as `{self.me}` is.
             is_stored = not isinstance(member, ast.Starred) and _is_stored(node, expressions)

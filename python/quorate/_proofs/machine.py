@@ -50,8 +50,6 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
     if design.inspection.needs_exact_types:
         why = "inspects data, as with type(x); use isinstance"
         return reflection(design.inspection) or f"it {why}"
-    if not design.variables:
-        return "it inspects itself, as with __dict__ or its class; use plain attributes"
 
     if design.problem.name == "replicated-log" and not _may_have_log(design):
         return "it has no q.Log; keep the entries in one, as in log = q.durable(q.Log())"
@@ -63,12 +61,14 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
                 where = f"line {hook.__code__.co_firstlineno}" if inspect.isfunction(hook) else "it"
                 return f"{where} defines {name}, which this proof would skip; use a property"
 
-        for name in design.variables:
+        for name in sorted({*design.variables, *design.inspection.assigned}):
             member = inspect.getattr_static(cls, name, None)
             if hasattr(type(member), "__set__") and not isinstance(member, property | Constant):
                 why = "which may keep state out of sight; use a property"
                 return f"self.{name} is a descriptor, {why}"
 
+    if not design.variables:
+        return "it inspects itself, as with __dict__ or its class; use plain attributes"
     if clause := reflection(design.inspection):
         return clause
     if read := next(read_orders(design.inspection), None):
