@@ -94,9 +94,15 @@ class Listing:
 
 
 def certified_parts(cls, proved, folder):
-    """Returns the parts of a certificate. A partial proof writes none, so this asks again."""
+    """Returns the parts of a certificate. A partial proof writes none, so this asks again.
+
+    A variant that never decides has no certificate, because its theorem is vacuous.
+    """
     file = folder / "certificate.json"
     verdict = q.check(cls, all_sizes=True, require=proved, certificate=file)
+    if verdict.outcome == "not-tested":
+        assert "It is also proved for all" in str(verdict), verdict
+        return None
     assert verdict.proved, verdict
     return json.loads(file.read_text())["all_sizes"]["parts"]
 
@@ -140,9 +146,10 @@ def answers(seed, folder):
         assert not broken.keys() & {*proved, "no-exception"}, f"{broken}\n{source(seed)}"
         search(cls, proved)
 
-        listing = Listing(certified_parts(cls, proved, folder), simulated)
-        simulate(simulated, seed + 1, SIZES + FEW * sized(short=3, full=50), listing.observe)
-        assert not listing.missing, source(seed)
+        if parts := certified_parts(cls, proved, folder):
+            listing = Listing(parts, simulated)
+            simulate(simulated, seed + 1, SIZES + FEW * sized(short=3, full=50), listing.observe)
+            assert not listing.missing, source(seed)
 
     outcomes = {}
     for name in REQUIREMENTS:
