@@ -570,7 +570,7 @@ SETS = "CONFIG = {'ms': 5, 'kinds': {'a', 'b'}}\nTABLE = {'a': 1, 'b': 2}\n"
     ],
 )
 def test_each_way_to_the_order_of_a_set_is_refused(write, statements):
-    """Each was proved, or violated, as PYTHONHASHSEED would have it."""
+    """The verdict on each would depend on PYTHONHASHSEED."""
     method = "    def kinds_by_default(self, kinds=frozenset('ab')):\n        return kinds\n\n"
     methods = method if "by_default" in statements else ""
     why = machine_of(write, (IMPORTS, IMPORTS + SETS), (START, methods + START), then(statements))
@@ -619,7 +619,7 @@ def test_a_search_says_that_it_has_tried_one_order_of_a_set_of_texts(write):
 
 @pytest.mark.parametrize("name", ["quorum-intersection", "quorum-availability"])
 def test_a_requirement_on_quorums_is_not_dropped(check, name):
-    """The proof once ignored it, and the verdict was "proved"."""
+    """The proof with ballots does not judge it, so it must not say "proved"."""
     with pytest.raises(ValueError, match=name):
         check(require=name)
 

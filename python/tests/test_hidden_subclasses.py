@@ -40,7 +40,7 @@ class Collects(type):
         cls.careful = "on_input" not in members
 """
 
-#: Each is a careless dictator, which a subclass once took for a careful one.
+#: Each is a careless dictator, which a second run of its hook would make a careful one.
 WRONG = {
     "a keyword has a default": (
         HOOK.format(abstract="", default="=True"),
@@ -120,3 +120,26 @@ def test_a_descriptor_and_a_metaclass_get_the_real_class(write, bases, is_carele
 def test_a_class_that_cannot_be_made_as_python_would_is_refused(write, bases, arguments, reason):
     with pytest.raises(q.ProtocolError, match=reason):
         violated(write, bases, arguments, "False")
+
+
+ROLE = """
+import quorate as q
+
+class Store(q.Protocol):
+    def on_message(self, sender, message):
+        assert type(self) not in (Store,)
+
+class Worker(q.Protocol):
+    store = q.role(Store)
+
+    def start(self):
+        self.send(self.store, "hello")
+
+    def on_message(self, sender, message):
+        pass
+"""
+
+
+def test_a_role_that_could_notice_its_subclass_is_refused(write):
+    with pytest.raises(q.ProtocolError, match="Store uses its class as a value"):
+        q.check(load(str(write(ROLE)), "Worker"), n=1)

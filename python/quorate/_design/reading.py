@@ -89,8 +89,15 @@ def _read_handlers(declared: Declaration, choices: Choices) -> Design:
 
     # Tasks keep their state past the tracing. The steps of rounds are stored under their inbox.
     is_traced = not (has_tasks or declared.in_rounds or inspection.may_bypass_tracing)
+
     # The tracing is done by a subclass, which a handler must not be able to tell from its class.
-    is_traced = is_traced and not any(uses_own_class(cls, inspection) for cls in declared.classes)
+    # The processes of a role belong to a subclass in any case.
+    if uses_own_class(declared.members.cls, inspection):
+        is_traced = False
+    for role in declared.roles:
+        if uses_own_class(role.cls, inspection):
+            message = f"{role.cls.__name__} uses its class as a value, and a role has a subclass."
+            raise ProtocolError(f"{message} Write the name of the class, or read an attribute.")
     variables = sorted({*inspection.assigned, *declared.durable_names}) if is_traced else []
 
     # Whether an action is enabled depends on attributes that no step may have read. To keep a

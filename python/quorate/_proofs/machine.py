@@ -48,8 +48,10 @@ def machine(design: Design, values: int, settings: dict[str, Any]) -> Machine | 
     if not design.members.has_inputs and not design.problem.is_own:
         return "it has no on_input"
     if design.inspection.needs_exact_types:
-        why = "inspects data, as with type(x); use isinstance"
-        return reflection(design.inspection) or f"it {why}"
+        # That clause names the line.
+        if clause := reflection(design.inspection):
+            return clause
+        return "it inspects data, as with type(x); use isinstance"
 
     if design.problem.name == "replicated-log" and not _may_have_log(design):
         return "it has no q.Log; keep the entries in one, as in log = q.durable(q.Log())"

@@ -376,7 +376,7 @@ fn the_quorums_of_a_port_can_be_asked_for_alone() -> Result<()> {
     Ok(())
 }
 
-/// The proof with ballots once ignored such a requirement, and the verdict was "proved".
+/// The proof with ballots does not judge such a requirement, so it must not say "proved".
 #[test]
 fn a_requirement_on_quorums_is_refused_where_no_proof_would_judge_it() {
     let of = |name| Question::default().protocol(name).all_sizes().require("quorum-intersection");
